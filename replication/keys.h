@@ -2,6 +2,8 @@
 #ifndef REPLICATION_KEYS_H
 #define REPLICATION_KEYS_H
 
+#include "base/buf.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,5 +21,13 @@ int replication_key_update(struct replication *r, struct key_state *w);
 bool replication_key_is_renewed(struct replication *r);
 /* Whether every member has the key in use on its disk. Only the leader finds that out. Any thread of a member. */
 bool replication_key_is_everywhere(struct replication *r);
+
+/* As replication_seal, for a secret that must outlast `maild recover` on any member, even one that missed `cluster renew`.
+ * Unless this node knows that every member has the current key, it uses the key of `previous`, the result that it replaces,
+ * or without one the first key. */
+void replication_seal_recoverable(struct replication *r, struct slice previous, struct slice name, struct slice secret,
+                                  struct buf *out);
+/* Whether `sealed` has the key that replication_seal would use now. */
+bool replication_has_current_key(struct replication *r, struct slice sealed);
 
 #endif

@@ -6,7 +6,7 @@
  *
  * The leader also waits, up to WRITE_WAIT_MS, for the other members that it reaches: `maild recover` may rebuild the cluster
  * from any of them. One that was away gets the log before it gets the key, so the storage keys, without which cold mail is
- * lost, stay under the old key until every member has the new one.
+ * lost, stay under the old key until every member has the new one (replication_seal_recoverable).
  *
  * Only a leader tells keys, and one whose state has every change of members: who was removed before hears of none. What it
  * lacks itself (it may have been away) comes with the answers. The old ones stay, as they open what was sealed. */

@@ -36,6 +36,20 @@ void replication_seal(struct replication *r, struct slice name, struct slice sec
     seal_close(r->identity.seal, name, secret, out);
 }
 
+void replication_seal_recoverable(struct replication *r, struct slice previous, struct slice name, struct slice secret,
+                                  struct buf *out)
+{
+    struct key_state w = {0};
+    const bool is_everywhere = replication_key_update(r, &w) == 0 && r->keys.everywhere == w.number;
+    seal_close_with(r->identity.seal, is_everywhere ? w.number : seal_key_of(previous), name, secret, out);
+}
+
+bool replication_has_current_key(struct replication *r, struct slice sealed)
+{
+    (void)replication_key_update(r, &(struct key_state){0});
+    return seal_key_of(sealed) == seal_key_in_use(r->identity.seal);
+}
+
 int replication_open(struct replication *r, struct slice name, struct slice sealed, struct buf *out)
 {
     int rc = r && r->member ? seal_open(r->identity.seal, name, sealed, out) : ERR_NOTFOUND;

@@ -159,12 +159,25 @@ static void aead_begin(struct gcm *g, const struct seal_key *k, const uint8_t *h
     gcm_authenticate(g, name);
 }
 
-static void key_take(struct seal *s, struct seal_key *k_r)
+static void key_take(struct seal *s, uint32_t number, struct seal_key *k_r)
 {
     pthread_mutex_lock(&s->lock);
-    const struct seal_key *k = key_find(&s->keys, s->seals);
+    const struct seal_key *k = key_find(&s->keys, number);
     *k_r = k ? *k : s->keys.keys[0];
     pthread_mutex_unlock(&s->lock);
+}
+
+uint32_t seal_key_in_use(struct seal *s)
+{
+    pthread_mutex_lock(&s->lock);
+    const uint32_t number = key_find(&s->keys, s->seals) ? s->seals : s->keys.keys[0].number;
+    pthread_mutex_unlock(&s->lock);
+    return number;
+}
+
+uint32_t seal_key_of(struct slice sealed)
+{
+    return sealed.n >= SEAL_EXTRA && sealed.p[0] == FORMAT ? get_le32(sealed.p + 1) : 0;
 }
 
 /* The one-step key derivation of NIST SP 800-56C with SHA-256: a counter, the secret, the purpose. */
@@ -172,7 +185,7 @@ struct body_hash seal_derive(struct seal *s, const char *purpose)
 {
     struct seal_key key;
     struct body_hasher h = {0};
-    key_take(s, &key);
+    key_take(s, seal_key_in_use(s), &key);
     body_hasher_feed(&h, SLICE_LITERAL("\0\0\0\1"));
     body_hasher_feed(&h, slice_make(key.key, SEAL_KEY_N));
     body_hasher_feed(&h, slice_str(purpose));
@@ -182,10 +195,15 @@ struct body_hash seal_derive(struct seal *s, const char *purpose)
 
 void seal_close(struct seal *s, struct slice name, struct slice secret, struct buf *out)
 {
+    seal_close_with(s, seal_key_in_use(s), name, secret, out);
+}
+
+void seal_close_with(struct seal *s, uint32_t number, struct slice name, struct slice secret, struct buf *out)
+{
     struct seal_key key;
     struct gcm g;
     uint8_t *head = buf_reserve(out, secret.n + SEAL_EXTRA);
-    key_take(s, &key);
+    key_take(s, number, &key);
     head[0] = FORMAT;
     put_le32(head + 1, key.number);
     random_bytes(head + NONCE_AT, GCM_NONCE_SIZE);

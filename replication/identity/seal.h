@@ -37,6 +37,10 @@ void seal_kept_set(struct seal *s, unsigned n);               /* the first n */
 /* name: what the secret is for; what was sealed under another name does not open. Appends SEAL_EXTRA bytes more than it
  * was given. */
 void seal_close(struct seal *s, struct slice name, struct slice secret, struct buf *out);
+/* The same with the key of that number, or with the first key if there is none such. */
+void seal_close_with(struct seal *s, uint32_t number, struct slice name, struct slice secret, struct buf *out);
+uint32_t seal_key_in_use(struct seal *s);
+uint32_t seal_key_of(struct slice sealed); /* 0: not the output of seal_close */
 /* ERR_NOTFOUND: the key is not here (yet); ERR_CORRUPT: not what was sealed. Nothing is appended then. */
 int seal_open(struct seal *s, struct slice name, struct slice sealed, struct buf *out);
 /* A key for another purpose, derived from the one that seals now. */

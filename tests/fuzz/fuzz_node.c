@@ -176,6 +176,8 @@ REPLACE(void, replication_now, struct replication *r, struct replication_now *no
 // clang-format off
 REPLACE(int64_t, replication_time_ms, struct replication *r) { return clock_wall_ms(); }
 REPLACE(void, replication_seal, struct replication *r, struct slice name, struct slice in, struct buf *out) { seal_close(seal, name, in, out); }
+REPLACE(void, replication_seal_recoverable, struct replication *r, struct slice previous, struct slice name, struct slice in, struct buf *out) { seal_close(seal, name, in, out); }
+REPLACE(bool, replication_has_current_key, struct replication *r, struct slice sealed) { return seal_key_of(sealed) == seal_key_in_use(seal); }
 REPLACE(int, replication_open, struct replication *r, struct slice name, struct slice in, struct buf *out) { return seal_open(seal, name, in, out); }
 REPLACE(bool, replication_key_derive, struct replication *r, const char *use, struct body_hash *key_r) { *key_r = seal_derive(seal, use); return true; }
 

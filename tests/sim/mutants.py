@@ -29,6 +29,7 @@ MUTANTS = {
     "key-used-before-all-have-it": [("replication/core/keys.c", "now >= r->keys.wait_until_ms ||", "true ||")],
     "key-awaited-without-limit": [("replication/core/keys.c", "now >= r->keys.wait_until_ms ||", "false ||")],
     "key-everywhere-too-early": [("replication/core/keys.c", "all_members_confirmed(r, keys.n)", "majority_has(r, &keys)")],
+    "recoverable-secret-under-new-key": [("replication/core/secret.c", "r->keys.everywhere == w.number", "true")],
     "lost-key-replaced-only-alone": [("replication/core/keys.c", "all_members_confirmed(r, 1)", "r->raft.configuration.n == 1")],
     "special-use-kept-in-trash": [("store/apply/op_rename.c", "m->r.use && loses_use", "m->r.use && loses_use && false")],
     "room-booked-twice": [("store/apply/dav_check.c", "collection.version != c->if_collection", "collection.version < c->if_collection")],

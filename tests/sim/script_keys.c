@@ -44,6 +44,23 @@ static int everywhere_run(struct sim_node *n, void *arg)
     return leader && replication_key_is_everywhere(leader->r) ? 0 : ERR_UNAVAILABLE;
 }
 
+/* Replaces a secret that a recovery needs, on whichever node leads. */
+static int reseal_run(struct sim_node *n, void *secret)
+{
+    const struct sim_node *leader = node_leader();
+    struct buf next = {0};
+    replication_seal_recoverable((leader ? leader : n)->r, buf_slice(secret), SLICE_LITERAL("name"),
+                                 SLICE_LITERAL("secret"), &next);
+    buf_close(secret);
+    *(struct buf *)secret = next;
+    return 0;
+}
+
+static bool has_key_on_disk(const struct sim_node *n, const struct buf *secret)
+{
+    return seal_kept(n->r->identity.seal, &(struct seal_keys){1, {{.number = seal_key_of(buf_slice(secret))}}});
+}
+
 static void setting_set(struct sim_node *n, char *name)
 {
     const int rc = node_call(n, setting_run, name, CALL_US);
@@ -84,6 +101,11 @@ void keys_check(void)
         sim_fail(&sim_counts.other, "the key is not replaced%s", stays_late ? " while one node cannot write it" : "");
     if (stays_late && comes_true(everywhere_run, leader, late, LATE_S / 2))
         sim_fail(&sim_counts.other, "a key that host %u lacks counts as everywhere", sim_host_index(late->host));
+    struct buf secret = {0};
+    for (unsigned i = 0; i < 2; i++) /* a new secret, then its replacement */
+        if (node_call(leader, reseal_run, &secret, CALL_US) != 0 || !has_key_on_disk(late, &secret))
+            sim_fail(&sim_counts.other, "a recovery from host %u would lose a secret", sim_host_index(late->host));
+    buf_close(&secret);
     if (!comes_true(everywhere_run, leader, NULL, REPLACED_S / 2))
         sim_fail(&sim_counts.other, "a key that all members have does not count as everywhere");
 }

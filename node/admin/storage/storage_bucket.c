@@ -203,7 +203,7 @@ static int key_create(struct setup *s, struct buf *sealed, struct err_detail *e)
 {
     struct storage_keys keys = {0};
     const int rc = storage_keys_add(&keys, e);
-    storage_keys_seal(&keys, s->command->services->replication, sealed);
+    storage_keys_seal(&keys, (struct slice){0}, s->command->services->replication, sealed);
     storage_keys_wipe(&keys);
     s->key_created = true;
     return rc;

@@ -16,7 +16,7 @@ static void keys_describe(struct storage_command *c, const struct storage_keys *
 static void keys_replace(struct storage_command *c, const struct storage_keys *keys, struct storage_change *change)
 {
     buf_clear(&change->keys);
-    storage_keys_seal(keys, c->services->replication, &change->keys);
+    storage_keys_seal(keys, change->present.keys, c->services->replication, &change->keys);
     keys_describe(c, keys);
 }
 

@@ -5,6 +5,7 @@
 #include "node/core/cluster/problems.h"
 #include "node/mailbox/objectstore/monitor.h"
 #include "node/core/settings/settings.h"
+#include "replication/keys.h"
 
 enum { NODES_WAIT_MS = 1000, DAMAGED_LISTED_MAX = 100 };
 
@@ -78,6 +79,9 @@ static uint32_t keys_describe(struct storage_command *c, const struct store_tier
     struct err_detail why;
     if (storage_keys_open(t->keys, c->services->replication, &keys, &why))
         storage_command_note(c, "WARNING: %s. See mailctl storage key import --help.", why.text);
+    else if (keys.n && !replication_has_current_key(c->services->replication, storage_keys_sealed(t->keys)))
+        storage_command_note(c, "The storage keys are encrypted with a key from before mailctl cluster renew, until "
+                                "every member has the new one. A stopped node or a spare delays that.");
     const uint32_t id = keys.n ? keys.keys[keys.n - 1].id : 0;
     number_set(c, "keys", keys.n);
     json_object_set_new(c->answer, "key", id ? json_sprintf("%08x", id) : json_null());

@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "node/core/settings/route_password.h"
+#include "replication/keys.h"
 
 static const char prefix[] = "sealed:";
 enum { SECRET_MAX = 64 * 1024 };
@@ -47,14 +48,11 @@ int secret_open_with(struct slice keys, struct slice setting, struct slice seale
 
 bool secret_has_current_key(struct replication *r, struct slice sealed)
 {
-    enum { KEY_ID_N = 5 }; /* the format and the key's number come first (replication/identity/seal.c) */
-    struct buf raw = {0}, fresh = {0};
-    replication_seal(r, SLICE_LITERAL("probe"), SLICE_LITERAL("probe"), &fresh);
+    struct buf raw = {0};
     bool same = secret_is_sealed(sealed) &&
                 base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) == 0 &&
-                slice_eq(slice_first(buf_slice(&raw), KEY_ID_N), slice_first(buf_slice(&fresh), KEY_ID_N));
+                replication_has_current_key(r, buf_slice(&raw));
     buf_close(&raw);
-    buf_close(&fresh);
     return same;
 }
 

@@ -8,9 +8,8 @@
 #include "replication/keys.h"
 
 enum {
-    FAILING_MS = 5000,    /* shorter failures are no problem */
-    RECENT_MS = 30000,    /* a node that makes no requests cannot know that the bucket is still down */
-    SEAL_KEY_ID_SIZE = 5, /* the format and the key's number come first (replication/identity/seal.c) */
+    FAILING_MS = 5000, /* shorter failures are no problem */
+    RECENT_MS = 30000, /* a node that makes no requests cannot know that the bucket is still down */
 };
 
 enum figure {
@@ -257,18 +256,11 @@ void storage_monitor_free(struct storage_monitor **m)
 
 /* ---- sealing again ---- */
 
-/* `maild recover` on a member that lacks the new key would lose the storage keys. */
 static bool is_reseal_due(struct replication *r, const struct store_tiering *t)
 {
-    struct buf probe = {0};
-    if ((t->bucket.n == 0 && t->keys.n == 0) || !replication_key_is_everywhere(r))
-        return false;
-    replication_seal(r, SLICE_LITERAL("probe"), SLICE_LITERAL("probe"), &probe);
-    const struct slice present = slice_first(buf_slice(&probe), SEAL_KEY_ID_SIZE);
-    const bool old = (t->bucket.n && !slice_eq(slice_first(storage_config_sealed(t->bucket), present.n), present)) ||
-                     (t->keys.n && !slice_eq(slice_first(storage_keys_sealed(t->keys), present.n), present));
-    buf_close(&probe);
-    return old;
+    return ((t->bucket.n && !replication_has_current_key(r, storage_config_sealed(t->bucket))) ||
+            (t->keys.n && !replication_has_current_key(r, storage_keys_sealed(t->keys)))) &&
+           replication_key_is_everywhere(r);
 }
 
 /* Nothing is replaced unless everything could be decrypted. Nodes never discard a key, so the old form stays readable. */
@@ -286,7 +278,7 @@ static int reseal_edit(void *arg, struct storage_change *change, struct err_deta
     buf_clear(&change->keys);
     buf_clear(&change->bucket);
     if (rc == 0 && t->keys.n)
-        storage_keys_seal(&keys, r, &change->keys);
+        storage_keys_seal(&keys, t->keys, r, &change->keys);
     if (rc == 0 && t->bucket.n)
         storage_config_encode(&config, r, &change->bucket);
     storage_keys_wipe(&keys);

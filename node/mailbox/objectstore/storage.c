@@ -184,7 +184,7 @@ static int first_key_add(void *arg, struct storage_change *change, struct err_de
     if (change->present.keys.n)
         return 0;
     const int rc = storage_keys_add(&keys, e);
-    storage_keys_seal(&keys, st->services->replication, &change->keys);
+    storage_keys_seal(&keys, change->present.keys, st->services->replication, &change->keys);
     storage_keys_wipe(&keys);
     return rc;
 }

@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "base/hash.h"
+#include "replication/keys.h"
 #include "replication/replication.h"
 
 #include <errno.h>
@@ -78,7 +79,7 @@ int storage_keys_find(void *keys, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], st
 
 /* ---- sealed ---- */
 
-void storage_keys_seal(const struct storage_keys *k, struct replication *r, struct buf *out)
+void storage_keys_seal(const struct storage_keys *k, struct slice previous, struct replication *r, struct buf *out)
 {
     struct buf plain = {0};
     buf_reserve(&plain, sizeof *k); /* growing would leave copies behind */
@@ -87,7 +88,7 @@ void storage_keys_seal(const struct storage_keys *k, struct replication *r, stru
         buf_append(&plain, k->keys[i].key, COLD_KEY_SIZE);
     }
     buf_put_u8(out, VERSION);
-    replication_seal(r, SEAL_NAME, buf_slice(&plain), out);
+    replication_seal_recoverable(r, storage_keys_sealed(previous), SEAL_NAME, buf_slice(&plain), out);
     buf_wipe(&plain);
 }
 

@@ -30,7 +30,8 @@ int storage_keys_append(struct storage_keys *k, const struct storage_keys *more,
 /* As cold_access.key, with a struct storage_keys as `keys`. ERR_UNAVAILABLE: there is no such key. */
 int storage_keys_find(void *keys, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], struct err_detail *e);
 
-void storage_keys_seal(const struct storage_keys *k, struct replication *r, struct buf *out);
+/* `previous` is the stored form that the result replaces, and may be empty. */
+void storage_keys_seal(const struct storage_keys *k, struct slice previous, struct replication *r, struct buf *out);
 /* The output of replication_seal within that form. */
 struct slice storage_keys_sealed(struct slice stored);
 /* An empty `sealed` gives no keys. ERR_VERSION, ERR_CORRUPT, or ERR_UNAVAILABLE while this node lacks the cluster's key. */

@@ -3,6 +3,7 @@ import base64
 import contextlib
 import json
 import os
+import pathlib
 import random
 import subprocess
 import time
@@ -15,6 +16,7 @@ from support.mail import Imap, Smtp
 from support.s3_proxy import tls_front
 
 USAGE, NOT_FOUND, UNAVAILABLE, REFUSED = 2, 3, 4, 5
+OLD_KEY = "a key from before mailctl cluster renew"
 
 
 class World:
@@ -191,7 +193,35 @@ def missed_renewal(w):
     w.node.start()
     wait_for(lambda: w.ask("set", "--region", w.other.region), 60, "the options cannot be changed", every=0.01)
     wait_for(lambda: reseals() > before, 60, "the secrets are not sealed again", every=0.3)
+    check(OLD_KEY not in w.node.ctl("storage", "status").stdout, "storage status still reports the old key")
     w.cluster.wait_well()
+
+
+def recovery_without_the_new_key(t):
+    """The survivor has the log but not the renewed key, like a node in its first seconds back from missing the renewal."""
+    cluster = t.cluster()
+    leader = cluster.leader()
+    survivor, away = (node for node in cluster.nodes if node is not leader)
+    seal = pathlib.Path(survivor.data, "node", "seal")
+    old = seal.read_bytes()
+    away.stop()
+    leader.ctl("cluster", "renew")
+    exported = leader.ctl("storage", "key", "export").stdout  # creates the first key
+    for node in leader, survivor:
+        node.ctl("storage", "key", "rotate")
+        node.ctl("storage", "key", "import", "--key-file", "-", text=exported)
+    exported = survivor.ctl("storage", "key", "export").stdout
+    check(exported.count("merlion-key-") == 3, "the rotations did not add keys")
+    check(OLD_KEY in survivor.ctl("storage", "status").stdout, "storage status does not report the old key")
+    survivor.stop()
+    leader.stop()
+    check(seal.read_bytes() != old, "the renewal made no key")
+    seal.write_bytes(old)
+    subprocess.run([os.path.join(cluster.build, "maild"), "recover", "--config", survivor.conf, "--lead"], check=True, capture_output=True)
+    survivor.start()
+    wait_for(survivor.ready, 60, "the recovered node does not serve")
+    check(survivor.ctl("storage", "key", "export").stdout == exported, "the recovery lost storage keys")
+    survivor.stop()
 
 
 def stop_during_a_request(w):
@@ -234,3 +264,4 @@ def run(t):
         part(w)
         t.say(part.__name__.replace("_", " "))
     w.cluster.verify()
+    recovery_without_the_new_key(t)
