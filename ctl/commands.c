@@ -163,6 +163,7 @@ static const struct command commands[] = {
     {"sieve put", .run = ctl_sieve_put},
     {"sieve test", .run = ctl_sieve_test},
     {"status", .exit = status_exit},
+    {"storage key export", .notes_to_stderr = true},
     {"user export", .work = user_export_run},
     {"user import", .dialog = apply_file},
     {"user list", .limit_is_one_page = true},

@@ -297,7 +297,10 @@ void ctl_data_print(const struct options *o, const json_t *data)
             fill_in(o->verb->done, first_arg(o), &out);
         struct buf notes = {0};
         show_notes(data, &notes);
-        show_message(o->verb, buf_slice(&notes), &out);
+        if (command_of(o)->notes_to_stderr)
+            ctl_print_escaped(stderr, buf_slice(&notes));
+        else
+            show_message(o->verb, buf_slice(&notes), &out);
         buf_close(&notes);
     }
     ctl_print_escaped(stdout, buf_slice(&out));

@@ -436,12 +436,18 @@ void admin_synced(struct admin_call *c, admin_handler *then)
 static void call_goes_on(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, barrier.task);
+    c->may_be_outdated = c->barrier.status != 0;
     admin_continue(c, c->then);
+}
+
+void admin_synced_within(struct admin_call *c, int64_t wait_ms, admin_handler *then)
+{
+    barrier_begin(c, then, call_goes_on, wait_ms);
 }
 
 void admin_synced_if_possible(struct admin_call *c, admin_handler *then)
 {
-    barrier_begin(c, then, call_goes_on, 250);
+    admin_synced_within(c, 250, then);
 }
 
 void admin_status(struct admin_call *c, bool digests, int64_t timeout_ms, void (*run)(struct task *t))

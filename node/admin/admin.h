@@ -70,7 +70,8 @@ struct admin_call {
     struct arena arena;      /* admin_arena */
     unsigned turns;          /* nested admin_turn_begin */
     bool has_ended;
-    json_t *result; /* admin_result */
+    bool may_be_outdated; /* an optional read barrier has failed */
+    json_t *result;       /* admin_result */
     /* Carriers: a call uses one at a time. */
     union {
         struct read_barrier barrier;
@@ -139,6 +140,8 @@ bool admin_format_available(struct admin_call *c, uint32_t format);
 void admin_synced(struct admin_call *c, admin_handler *then);
 /* For what is asked most when something is wrong: without a majority `then` comes all the same, a quarter of a second later. */
 void admin_synced_if_possible(struct admin_call *c, admin_handler *then);
+/* The same with another time limit. */
+void admin_synced_within(struct admin_call *c, int64_t wait_ms, admin_handler *then);
 /* What all nodes tell, as far as they answer in time, in c->status; fails where this node is no member. */
 void admin_status(struct admin_call *c, bool digests, int64_t timeout_ms, void (*run)(struct task *t));
 /* `then` in so many milliseconds. */

@@ -665,7 +665,8 @@ ADMIN_OPERATION(cluster_renew, 30, cluster_renew,
     .about = "Every node creates a new certificate, as it does automatically once a month, and secrets that are set "
              "from then on are encrypted with a new key. The command waits until that key is in use, usually for 5 to 20 seconds.\n\n"
              "Run it when a disk, a backup or a copy of a node's data directory may be compromised. The keys in that "
-             "copy then give no access to any node, and cannot decrypt secrets that are set later.\n\n"
+             "copy then give no access to any node, and cannot decrypt secrets that are set later. Storage keys "
+             "are an exception until every member has the new key; see `mailctl storage status`.\n\n"
              "A node that is down renews when it returns, and its old certificate stays valid until then. If that "
              "node is the compromised one, use `mailctl node remove --compromised`.",
     .manual = "runbooks/compromised-node.md",

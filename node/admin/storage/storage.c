@@ -56,7 +56,8 @@ void storage_command_start(struct admin_call *call, storage_work *work, json_t *
     *r = (struct run){.command = {.job = {.work = run_work, .done = run_done, .home = &call->host->loop->queue},
                                   .services = s,
                                   .args = call->request.args,
-                                  .answer = answer},
+                                  .answer = answer,
+                                  .may_be_outdated = call->may_be_outdated},
                       .work = work,
                       .call = call};
     const int rc = s->storage ? storage_job_start(s->storage, &r->command.job) : ERR_UNAVAILABLE;

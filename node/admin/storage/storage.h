@@ -20,6 +20,7 @@ struct storage_command {
     struct services *services;
     const json_t *args;
     json_t *answer;
+    bool may_be_outdated;                        /* as in struct admin_call */
     const char *hint;                            /* for an error */
     _Atomic uint64_t packs_checked, packs_total; /* progress */
 };

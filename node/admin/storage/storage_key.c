@@ -5,7 +5,7 @@
 #include "node/core/backup/bucket_state.h"
 #include "node/core/cluster/writes.h"
 
-enum { RECORD_WAIT_MS = 2000 };
+enum { QUORUM_WAIT_MS = 2000 };
 
 static void keys_describe(struct storage_command *c, const struct storage_keys *keys)
 {
@@ -20,12 +20,12 @@ static void keys_replace(struct storage_command *c, const struct storage_keys *k
     keys_describe(c, keys);
 }
 
-/* An export must also work without a quorum. If this fails, mailctl status keeps asking for one. */
+/* If this fails, mailctl status keeps asking for one. */
 static void export_record(const struct storage_command *c)
 {
     struct waiter w;
     waiter_init(&w);
-    w.wait_ms = RECORD_WAIT_MS;
+    w.wait_ms = QUORUM_WAIT_MS;
     write_setting(c->services, &w, BACKUP_KEY_EXPORTED, json_get_slice(c->answer, "key"), NULL);
     waiter_close(&w);
 }
@@ -42,8 +42,18 @@ static int export_work(struct storage_command *c, struct err_detail *e)
     json_object_set_new(c->answer, "text", admin_text(buf_slice(&text)));
     buf_wipe(&text);
     storage_keys_wipe(&keys);
-    export_record(c);
+    if (c->may_be_outdated)
+        storage_command_note(c, "WARNING: this node is a spare or has no quorum, so newer keys may be missing. Keep "
+                                "your earlier exports, and export again on the leader.");
+    else
+        export_record(c);
     return 0;
+}
+
+/* An export must also work without a quorum. */
+static void export_barrier(struct admin_call *call, admin_handler *then)
+{
+    admin_synced_within(call, QUORUM_WAIT_MS, then);
 }
 
 static int rotate_edit(void *arg, struct storage_change *change, struct err_detail *e)
@@ -119,7 +129,7 @@ static int import_work(struct storage_command *c, struct err_detail *e)
     return storage_change(c->services->storage, import_edit, c, e);
 }
 
-STORAGE_HANDLER(key_export_begin, admin_synced_if_possible, export_work)
+STORAGE_HANDLER(key_export_begin, export_barrier, export_work)
 STORAGE_HANDLER(key_import_begin, admin_synced, import_work)
 STORAGE_HANDLER(key_rotate_begin, admin_synced, rotate_work)
 
@@ -133,7 +143,8 @@ ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
     .summary = "Print the keys that encrypt cold mail and backups",
     .about = "Keep the output secret, and outside the cluster and its bucket. If all nodes are lost, nothing in the "
              "bucket can be decrypted without it. Export again after each `mailctl storage key rotate`.\n\n"
-             "If the cluster has no key yet, one is created.",
+             "If the cluster has no key yet, one is created. A spare, or a node without a quorum, prints the keys that it "
+             "has, and warns that newer ones may be missing.",
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage key export > storage.key\n",
     .done = "",

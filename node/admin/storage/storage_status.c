@@ -80,8 +80,9 @@ static uint32_t keys_describe(struct storage_command *c, const struct store_tier
     if (storage_keys_open(t->keys, c->services->replication, &keys, &why))
         storage_command_note(c, "WARNING: %s. See mailctl storage key import --help.", why.text);
     else if (keys.n && !replication_has_current_key(c->services->replication, storage_keys_sealed(t->keys)))
-        storage_command_note(c, "The storage keys are encrypted with a key from before mailctl cluster renew, until "
-                                "every member has the new one. A stopped node or a spare delays that.");
+        storage_command_note(
+            c, "The storage keys are still encrypted with the old encryption key, until every member has the "
+               "new one. If this lasts, start any stopped node, and make any spare a standby.");
     const uint32_t id = keys.n ? keys.keys[keys.n - 1].id : 0;
     number_set(c, "keys", keys.n);
     json_object_set_new(c->answer, "key", id ? json_sprintf("%08x", id) : json_null());
@@ -158,6 +159,8 @@ static int status_work(struct storage_command *c, struct err_detail *e)
     json_t *damaged = json_array();
     const int64_t scrubbed_ms = storage_scrub_completed_ms(v);
     store_tiering_get(v, &census.tiering);
+    if (c->may_be_outdated)
+        storage_command_note(c, "WARNING: this node could not confirm that it is up to date. Ask the leader.");
     bucket_describe(c, t);
     census.key = keys_describe(c, t);
     store_pack_each(v, 0, pack_count, &census);

@@ -16,7 +16,7 @@ from support.mail import Imap, Smtp
 from support.s3_proxy import tls_front
 
 USAGE, NOT_FOUND, UNAVAILABLE, REFUSED = 2, 3, 4, 5
-OLD_KEY = "a key from before mailctl cluster renew"
+OLD_KEY = "still encrypted with the old encryption key"
 
 
 class World:
@@ -212,9 +212,13 @@ def recovery_without_the_new_key(t):
         node.ctl("storage", "key", "import", "--key-file", "-", text=exported)
     exported = survivor.ctl("storage", "key", "export").stdout
     check(exported.count("merlion-key-") == 3, "the rotations did not add keys")
+    check(not leader.ctl("storage", "key", "export").stderr, "an export with a quorum warns")
     check(OLD_KEY in survivor.ctl("storage", "status").stdout, "storage status does not report the old key")
-    survivor.stop()
     leader.stop()
+    alone = survivor.ctl("storage", "key", "export")
+    check(alone.stdout == exported and "newer keys may be missing" in alone.stderr, f"an export without a quorum: {alone.stderr}")
+    check("could not confirm" in survivor.ctl("storage", "status", "--json").stdout, "storage status without a quorum does not warn")
+    survivor.stop()
     check(seal.read_bytes() != old, "the renewal made no key")
     seal.write_bytes(old)
     subprocess.run([os.path.join(cluster.build, "maild"), "recover", "--config", survivor.conf, "--lead"], check=True, capture_output=True)
