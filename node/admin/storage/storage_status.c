@@ -5,7 +5,6 @@
 #include "node/core/cluster/problems.h"
 #include "node/mailbox/objectstore/monitor.h"
 #include "node/core/settings/settings.h"
-#include "replication/keys.h"
 
 enum { NODES_WAIT_MS = 1000, DAMAGED_LISTED_MAX = 100 };
 
@@ -79,7 +78,7 @@ static uint32_t keys_describe(struct storage_command *c, const struct store_tier
     struct err_detail why;
     if (storage_keys_open(t->keys, c->services->replication, &keys, &why))
         storage_command_note(c, "WARNING: %s. See mailctl storage key import --help.", why.text);
-    else if (keys.n && !replication_has_current_key(c->services->replication, storage_keys_sealed(t->keys)))
+    else if (storage_keys_have_old_seal(t->keys, c->services->replication))
         storage_command_note(
             c, "The storage keys are still encrypted with the old encryption key, until every member has the "
                "new one. If this lasts, start any stopped node, and make any spare a standby.");

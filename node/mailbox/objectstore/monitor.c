@@ -259,7 +259,7 @@ void storage_monitor_free(struct storage_monitor **m)
 static bool is_reseal_due(struct replication *r, const struct store_tiering *t)
 {
     return ((t->bucket.n && !replication_has_current_key(r, storage_config_sealed(t->bucket))) ||
-            (t->keys.n && !replication_has_current_key(r, storage_keys_sealed(t->keys)))) &&
+            storage_keys_have_old_seal(t->keys, r)) &&
            replication_key_is_everywhere(r);
 }
 

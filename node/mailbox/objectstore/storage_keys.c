@@ -79,6 +79,11 @@ int storage_keys_find(void *keys, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], st
 
 /* ---- sealed ---- */
 
+static struct slice without_version(struct slice stored)
+{
+    return slice_from(stored, 1);
+}
+
 void storage_keys_seal(const struct storage_keys *k, struct slice previous, struct replication *r, struct buf *out)
 {
     struct buf plain = {0};
@@ -88,13 +93,13 @@ void storage_keys_seal(const struct storage_keys *k, struct slice previous, stru
         buf_append(&plain, k->keys[i].key, COLD_KEY_SIZE);
     }
     buf_put_u8(out, VERSION);
-    replication_seal_recoverable(r, storage_keys_sealed(previous), SEAL_NAME, buf_slice(&plain), out);
+    replication_seal_recoverable(r, without_version(previous), SEAL_NAME, buf_slice(&plain), out);
     buf_wipe(&plain);
 }
 
-struct slice storage_keys_sealed(struct slice stored)
+bool storage_keys_have_old_seal(struct slice stored, struct replication *r)
 {
-    return slice_from(stored, 1);
+    return stored.n && !replication_has_current_key(r, without_version(stored));
 }
 
 /* With the keys of r, or without one with `keys`. */
@@ -106,8 +111,8 @@ static int keys_open(struct slice sealed, struct replication *r, struct slice ke
     if (sealed.n == 0)
         return 0;
     int rc = sealed.p[0] != VERSION ? ERR_VERSION
-             : r                    ? replication_open(r, SEAL_NAME, storage_keys_sealed(sealed), &plain)
-                                    : replication_open_with(keys, SEAL_NAME, storage_keys_sealed(sealed), &plain);
+             : r                    ? replication_open(r, SEAL_NAME, without_version(sealed), &plain)
+                                    : replication_open_with(keys, SEAL_NAME, without_version(sealed), &plain);
     if (rc == 0 && (buf_len(&plain) % CHECKED_SIZE || buf_len(&plain) / CHECKED_SIZE > STORAGE_KEYS_MAX))
         rc = ERR_CORRUPT;
     for (struct slice rest = buf_slice(&plain); rc == 0 && rest.n; rest = slice_from(rest, CHECKED_SIZE)) {

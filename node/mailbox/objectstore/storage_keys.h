@@ -32,8 +32,8 @@ int storage_keys_find(void *keys, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], st
 
 /* `previous` is the stored form that the result replaces, and may be empty. */
 void storage_keys_seal(const struct storage_keys *k, struct slice previous, struct replication *r, struct buf *out);
-/* The output of replication_seal within that form. */
-struct slice storage_keys_sealed(struct slice stored);
+/* Whether there are keys, and they are encrypted with another key than the cluster's current one. */
+bool storage_keys_have_old_seal(struct slice stored, struct replication *r);
 /* An empty `sealed` gives no keys. ERR_VERSION, ERR_CORRUPT, or ERR_UNAVAILABLE while this node lacks the cluster's key. */
 int storage_keys_open(struct slice sealed, struct replication *r, struct storage_keys *k_r, struct err_detail *e);
 /* The same with the keys of a backup (replication_open_with). */
