@@ -36,6 +36,15 @@ static enum ctl_exit setting_set(const struct options *o, const char *arg, const
     return code;
 }
 
+static enum ctl_exit key_export(const struct options *o, struct admin_answer *answer_r)
+{
+    const enum ctl_exit code = step(o, "storage key export", json_object(), answer_r);
+    if (code || !json_is_false(json_object_get(answer_r->data, "complete"))) /* a node of 0.7.0 does not say */
+        return code;
+    return ctl_fail(o, ERR_UNAVAILABLE, "this node has lost its quorum, so it may lack the newest keys",
+                    "the bucket is set, but the keys are NOT saved; repeat the command");
+}
+
 /* The file is created first, because the cluster takes an export for a saved key. A trial removes it again. */
 static enum ctl_exit key_save(const struct options *o, const char *path, bool is_trial, json_t *notes)
 {
@@ -43,7 +52,7 @@ static enum ctl_exit key_save(const struct options *o, const char *path, bool is
     struct err_detail e;
     const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int error = fd < 0 ? errno : 0;
-    const enum ctl_exit code = error || is_trial ? CTL_OK : step(o, "storage key export", json_object(), &a);
+    const enum ctl_exit code = error || is_trial ? CTL_OK : key_export(o, &a);
     if (a.data && code == CTL_OK && (error = file_write_all(fd, json_get_slice(a.data, "text"))) == 0)
         error = fsync(fd) ? errno : file_sync_parent(path);
     admin_answer_close(&a);

@@ -40,6 +40,7 @@ static int export_work(struct storage_command *c, struct err_detail *e)
     storage_keys_format(&keys, &text);
     keys_describe(c, &keys);
     json_object_set_new(c->answer, "text", admin_text(buf_slice(&text)));
+    json_object_set_new(c->answer, "complete", json_boolean(!c->may_be_outdated));
     buf_wipe(&text);
     storage_keys_wipe(&keys);
     if (c->may_be_outdated)
@@ -144,11 +145,12 @@ ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
     .about = "Keep the output secret, and outside the cluster and its bucket. If all nodes are lost, nothing in the "
              "bucket can be decrypted without it. Export again after each `mailctl storage key rotate`.\n\n"
              "If the cluster has no key yet, one is created. A spare, or a node without a quorum, prints the keys that it "
-             "has, and warns that newer ones may be missing.",
+             "has, and warns that newer ones may be missing. It still exits with 0, so a script should check `complete` in "
+             "the output of `--json` before it replaces an earlier export.",
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage key export > storage.key\n",
     .done = "",
-    .route = {"POST", "/storage/keys/export", "{keys:int, key, text}"},
+    .route = {"POST", "/storage/keys/export", "{keys:int, key, text, complete:bool}"},
     .access = {.flags = RULE_SENSITIVE})
 
 ADMIN_OPERATION(storage_key_import, 1390, key_import_begin,

@@ -5,10 +5,11 @@ import json
 import os
 import pathlib
 import random
+import socket
 import subprocess
 import time
 
-from support import s3
+from support import s3, s3_memory
 from support.cluster import TOP, check, wait_for
 from support.health import wait_alert
 from support.ldap import certificates_make
@@ -197,6 +198,31 @@ def missed_renewal(w):
     w.cluster.wait_well()
 
 
+def quorum_lost_during_backup_set(t, node, other):
+    """Relays the admin socket of `node`, and stops `other` when the command gets to its export."""
+    path, key = os.path.join(t.dir, "relay.sock"), os.path.join(t.dir, "unsaved.key")
+    with s3_memory.endpoint() as url, socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(path)
+        listener.listen()
+        listener.settimeout(60)
+        command = subprocess.Popen([os.path.join(node.cluster.build, "mailctl"), "--socket", path, "backup", "set", "--endpoint", url,
+                                    "--region", "here", "--bucket", "backup", "--access-key", "key", "--key-to", key],
+                                   stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        with command.stdin:
+            command.stdin.write("secret\n")
+        request = b""
+        while b"storage key export" not in request:
+            with listener.accept()[0] as client, socket.socket(socket.AF_UNIX) as server:
+                request = client.makefile("rb").readline()
+                if b"storage key export" in request:
+                    other.stop()
+                server.connect(node.admin)
+                server.sendall(request)
+                client.sendall(server.makefile("rb").readline())
+    error = command.stderr.read()
+    check(command.wait(60) == UNAVAILABLE and "NOT saved" in error and not os.path.exists(key), f"doubtful keys are saved: {error}")
+
+
 def recovery_without_the_new_key(t):
     """The survivor has the log but not the renewed key, like a node in its first seconds back from missing the renewal."""
     cluster = t.cluster()
@@ -214,9 +240,10 @@ def recovery_without_the_new_key(t):
     check(exported.count("merlion-key-") == 3, "the rotations did not add keys")
     check(not leader.ctl("storage", "key", "export").stderr, "an export with a quorum warns")
     check(OLD_KEY in survivor.ctl("storage", "status").stdout, "storage status does not report the old key")
-    leader.stop()
+    quorum_lost_during_backup_set(t, survivor, leader)
     alone = survivor.ctl("storage", "key", "export")
     check(alone.stdout == exported and "newer keys may be missing" in alone.stderr, f"an export without a quorum: {alone.stderr}")
+    check(json.loads(survivor.ctl("storage", "key", "export", "--json").stdout)["complete"] is False, "it is called complete")
     check("could not confirm" in survivor.ctl("storage", "status", "--json").stdout, "storage status without a quorum does not warn")
     survivor.stop()
     check(seal.read_bytes() != old, "the renewal made no key")
