@@ -9,7 +9,9 @@
 
 Every operation runs on the smallest calendar. Poll and put also run on the larger ones, which only Merlion gets.
 --against compares put and meeting with another build instead, in alternating rounds and as the sum of all nodes.
-docs/internals/calendars.md has the method. Needs maild and mailctl of the release preset, and root for Cyrus."""
+The calendar has 5,000 events over five years, each with a short VTIMEZONE and no attendees; a tenth repeat weekly. The client
+uses a follower, with TLS and without compression. Cyrus checks no passwords. A figure includes child processes.
+Needs maild and mailctl of the release preset, and root for Cyrus."""
 import argparse
 import contextlib
 import datetime

@@ -5,7 +5,9 @@
   CPU      first screen, open, flag and search in the largest account, of all processes of each server, and of the busiest node
   push     the memory of idle EventSource connections, and the time until all nodes have announced a new message
 
-docs/internals/jmap.md has the method. Needs maild and mailctl of the release preset, and root for Cyrus."""
+One client uses a follower. The messages have 4 KiB of text and HTML, in threads of four. The first screen is 50 collapsed
+threads, with the previews of their 200 Emails.
+Needs maild and mailctl of the release preset, and root for Cyrus."""
 import argparse
 import base64
 import contextlib

@@ -4,8 +4,9 @@
   up, down   default settings, under which no mail is old enough to move; the bucket answers, or does not
   moving     storage.after_days = 0: mail moves to the bucket as fast as it arrives
 
-CPU time is that of the busiest node, until its background work has ended. Needs maild, mailctl and mload of the release
-preset, and the S3 server that dev/setup installs. The files are in $TMPDIR: about 10 GB with the default options."""
+CPU time is that of the busiest node, until its background work has ended; p99 is the median of the turns. Ratios of
+single runs differ by up to 0.15. `moving` is the steady state of a cluster that keeps its mail. Needs maild, mailctl and mload
+of the release preset, and the S3 server that dev/setup installs. The files are in $TMPDIR: about 10 GB with the default options."""
 import argparse
 import base64
 import contextlib

@@ -2,7 +2,7 @@
 """Measures webmail and Roundcube in Chromium, on the same three-node cluster and the same account.
 
 Each figure is the time in the browser from an action until the frame that shows its result.
-docs/internals/webmail.md has the method.
+Both use the same follower over TLS, and an inbox with 100,000 messages like those of bench/jmap.py.
 Needs maild and mailctl of the release preset, root, libapache2-mod-php, and the packages of dev/setup --clients."""
 import argparse
 import contextlib
