@@ -3,6 +3,9 @@
 
 Each figure is the time in the browser from an action until the frame that shows its result.
 Both use the same follower over TLS, and an inbox with 100,000 messages like those of bench/jmap.py.
+Roundcube runs in Apache with mod_php, OPcache, compression and sessions in files, and lists by arrival, which needs no sorting. To
+match it, webmail lists single messages and sends without an undo delay. The two take turns, and Roundcube's wait for a double
+click does not count.
 Needs maild and mailctl of the release preset, root, libapache2-mod-php, and the packages of dev/setup --clients."""
 import argparse
 import contextlib
