@@ -24,6 +24,7 @@
 #include "ctl/harmless.h"
 
 #include <ctype.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -555,6 +556,13 @@ static enum ctl_exit complete(int argc, char **argv)
     return CTL_OK;
 }
 
+/* As on a full disk. A reader that has gone, such as `head`, did not want the rest. */
+static bool output_is_lost(void)
+{
+    struct pollfd reader = {.fd = STDOUT_FILENO};
+    return (fflush(stdout) != 0 || ferror(stdout)) && poll(&reader, 1, 0) != 1;
+}
+
 enum ctl_exit ctl_run(int argc, char **argv)
 {
     if (argc > 1 && strcmp(argv[1], "--complete") == 0)
@@ -581,6 +589,9 @@ enum ctl_exit ctl_run(int argc, char **argv)
         code = puts("mailctl " MERLION_VERSION) < 0 ? CTL_FAILED : CTL_OK;
     else
         code = o.verb ? verb_run(&o) : no_verb(&o);
+    if (code == CTL_OK && output_is_lost())
+        code = fail(&o, ERR_IO, "cannot write to standard output",
+                    "the command has run, but its output is missing or incomplete");
     if (o.warning && (!o.json || code == CTL_OK)) /* with --json, an error is all there is on standard error */
         fprintf(stderr, "mailctl: warning: %s\n", o.warning);
     time_zone_end();

@@ -45,7 +45,7 @@ static int export_work(struct storage_command *c, struct err_detail *e)
     storage_keys_wipe(&keys);
     if (c->may_be_outdated)
         storage_command_note(c, "WARNING: this node is a spare or has no quorum, so newer keys may be missing. Keep "
-                                "your earlier exports, and export again on the leader.");
+                                "your earlier exports, and export again on the leader once there is one.");
     else
         export_record(c);
     return 0;
@@ -146,7 +146,7 @@ ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
              "bucket can be decrypted without it. Export again after each `mailctl storage key rotate`.\n\n"
              "If the cluster has no key yet, one is created. A spare, or a node without a quorum, prints the keys that it "
              "has, and warns that newer ones may be missing. It still exits with 0, so a script should check `complete` in "
-             "the output of `--json` before it replaces an earlier export.",
+             "the output of `--json`, whose `text` has the keys, before it replaces an earlier export.",
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage key export > storage.key\n",
     .done = "",

@@ -255,6 +255,32 @@ def recovery_without_the_new_key(t):
     survivor.stop()
 
 
+def incomplete_exports(t):
+    cluster = t.cluster(nodes=4)
+    leader = cluster.leader()
+    spare = next(node for node in reversed(cluster.nodes) if node is not leader)
+    export = [os.path.join(cluster.build, "mailctl"), "--socket", leader.admin, "storage", "key", "export"]
+    for words in export, [*export, "--json"], [*export[:3], "status"]:
+        with open("/dev/full", "w") as full:
+            r = subprocess.run(words, stdout=full, stderr=subprocess.PIPE, text=True)
+        check(r.returncode == 1 and "cannot write to standard output" in r.stderr, f"to a full disk: {r}")
+    reader, writer = os.pipe()
+    os.close(reader)
+    r = subprocess.run(export, stdout=writer, restore_signals=False)  # SIGPIPE stays ignored, as under systemd
+    os.close(writer)
+    check(r.returncode == 0, "a reader that has gone counts as a failure")
+
+    def is_complete(node):
+        return json.loads(node.ctl("storage", "key", "export", "--json").stdout)["complete"]
+    check(all(is_complete(node) for node in cluster.nodes), "the export of a healthy node is called incomplete")
+    leader.ctl("node", "role", spare.name, "spare")
+    wait_for(lambda: not is_complete(spare), 60, "the export of a spare is called complete")
+    r = spare.ctl("storage", "key", "rotate", ok=False)
+    check(r.returncode == UNAVAILABLE and "is a spare" in r.stderr, f"a rotation on a spare: {r}")
+    for node in cluster.nodes:
+        node.stop()
+
+
 def stop_during_a_request(w):
     with w.other.proxy.fault("hang", "PUT", "test-") as fault:
         command = subprocess.Popen([os.path.join(w.cluster.build, "mailctl"), "--socket", w.node.admin, "storage", "test"],
@@ -296,3 +322,4 @@ def run(t):
         t.say(part.__name__.replace("_", " "))
     w.cluster.verify()
     recovery_without_the_new_key(t)
+    incomplete_exports(t)
