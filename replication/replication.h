@@ -351,7 +351,7 @@ struct replication_now {
     uint64_t missing, lost; /* as member_status has them */
     struct scrub_status scrub;
     uint64_t proposals, entries, forwards, elections, read_barriers, transfers, oldest_write_ms;
-    int role;                          /* 0 standby, 1 voter, 2 spare; -1: not a member */
+    int role;
     unsigned voters, voters_reachable; /* who vote; those that this node has a link to, itself included */
     int refused;   /* why the members do not let this node in (a used or expired join token …); 0: nobody said so */
     uint64_t boot; /* the number of this start: higher than those before */

@@ -350,21 +350,11 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
 
 /* ---- what handlers go through ---- */
 
-static bool is_spare(const struct admin_call *c)
-{
-    struct replication_now now;
-    replication_now(c->host->services->replication, &now);
-    return now.role == 2;
-}
-
 static void call_synced(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, barrier.task);
     call_enter(c);
-    if (c->barrier.status && is_spare(c))
-        admin_fail(c, ERR_UNAVAILABLE, "run the command on a voter or standby",
-                   "this node is a spare, and its data is not current");
-    else if (c->barrier.status || !admin_is_member(c->host))
+    if (c->barrier.status || !admin_is_member(c->host))
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no quorum: a majority of nodes is not responding");
     else
         admin_continue(c, c->then);

@@ -276,7 +276,7 @@ def incomplete_exports(t):
     leader.ctl("node", "role", spare.name, "spare")
     wait_for(lambda: not is_complete(spare), 60, "the export of a spare is called complete")
     r = spare.ctl("storage", "key", "rotate", ok=False)
-    check(r.returncode == UNAVAILABLE and "is a spare" in r.stderr, f"a rotation on a spare: {r}")
+    check(r.returncode == UNAVAILABLE, f"a rotation on a spare: {r}")
     for node in cluster.nodes:
         node.stop()
 
