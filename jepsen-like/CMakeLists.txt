@@ -31,7 +31,7 @@ list(REMOVE_DUPLICATES versioned)
 add_executable(maild-next ${versioned})
 target_link_libraries(maild-next PRIVATE node)
 target_compile_options(maild-next PRIVATE -UMERLION_VERSION -DMERLION_VERSION="${PROJECT_VERSION}+next")
-target_compile_definitions(maild-next PRIVATE STORE_FORMAT=8)
+target_compile_definitions(maild-next PRIVATE STORE_FORMAT=9)
 
 foreach(test test_linear test_checks)
   add_executable(${test} ${test}.c)

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #ifndef STORE_FORMAT
-#define STORE_FORMAT 7 /* tests have a build with a higher one */
+#define STORE_FORMAT 8 /* tests have a build with a higher one */
 #endif
 const uint32_t store_format_newest = STORE_FORMAT;
 

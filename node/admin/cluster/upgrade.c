@@ -185,6 +185,7 @@ ADMIN_OPERATION(upgrade_finalize, 70, finalize,
     .manual = "runbooks/upgrade-and-rollback.md",
     .examples = "mailctl upgrade finalize\nmailctl upgrade finalize --yes\n",
     .head = {{"format", "FORMAT", ADMIN_NUMBER}},
+    .preview = PREVIEW(upgrade_finalize),
     .confirm = "Finalize the upgrade? No node can be rolled back to an earlier version afterwards.",
     .route = {"POST", "/cluster/upgrade/finalize", "{format:int}"},
     .access = {.flags = RULE_SENSITIVE})

@@ -36,7 +36,7 @@ void preview_add(struct preview *p, const struct effect *e, struct slice name, u
     if (name.n == 0)
         return;
     json_int_t count = member_add(row, "count", 1);
-    if (count > PREVIEW_NAMES_MAX)
+    if (count > PREVIEW_NAMES_MAX && !p->lists_all)
         return;
     json_string_set(json_object_get(row, "unit"), count == 1 ? e->one : e->many);
     json_array_append_new(json_object_get(row, "names"), admin_text(name));

@@ -43,7 +43,8 @@ struct preview {
     int64_t now_ms;
     const void *arg; /* preview_start */
     json_t *effects;
-    size_t rows; /* read so far */
+    size_t rows;    /* read so far */
+    bool lists_all; /* the operator must act on each name, so PREVIEW_NAMES_MAX does not apply */
 };
 
 typedef void preview_counter(struct preview *p);

@@ -1,7 +1,6 @@
 """Another build of maild, for the nodes of a test cluster."""
 import fcntl
 import os
-import runpy
 import shlex
 import shutil
 import subprocess
@@ -10,12 +9,11 @@ from pathlib import Path
 
 from support.cluster import TOP, Skipped, check
 
-RELEASES = runpy.run_path(os.path.join(TOP, "tests/compatibility/selection.py"))["RELEASES"]
+PREVIOUS, PREVIOUS_COMMIT = "0.8.0", "e510ab85"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "merlion/releases")
-# With Debian's compiler, for which these releases were written. Without optimization, which would take three times as long, and
-# without warnings, which a later compiler may add.
+# Without optimization, which would take three times as long, and without warnings, which a later compiler may add.
 COMPILE = """git archive "$0" | tar -x -C "$1" && cd "$1" &&
-             CC=/usr/bin/gcc cmake -B build -G Ninja -D CMAKE_BUILD_TYPE=None -D CMAKE_C_FLAGS=-w &&
+             cmake -B build -G Ninja -D CMAKE_BUILD_TYPE=None -D CMAKE_C_FLAGS=-w &&
              cmake --build build -j "$(nproc)" --target maild mailctl"""
 
 
@@ -28,9 +26,9 @@ class Build:
         self.env = {"MERLION_LAUNCHER": "sh -c 'shift; exec \"$0\" \"$@\"' " + shlex.quote(self.path)}
 
 
-def released(version):
-    """The directory with a release's maild and mailctl. The first call on a machine compiles them."""
-    commit = RELEASES[version]
+def previous_release():
+    """The directory with the previous release's maild and mailctl. The first call on a machine compiles them."""
+    version, commit = PREVIOUS, PREVIOUS_COMMIT
     if subprocess.run(["git", "cat-file", "-e", commit + "^{tree}"], cwd=TOP, capture_output=True).returncode:
         raise Skipped(f"there is no git history with release {version} (commit {commit})")
     CACHE.mkdir(parents=True, exist_ok=True)

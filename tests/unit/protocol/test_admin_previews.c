@@ -53,7 +53,7 @@ static const char *const always_ask[] = {
     "domain unsign",
     "migration accept", "migration cancel", "migration cutover", "migration finish",
     "mail purge", /* mailctl counts with a dry run first */
-    "member remove", "member replace", "pair revoke", "pair confirm", "domain claim", "domain release", "domain purge", "upgrade finalize",
+    "member remove", "member replace", "pair revoke", "pair confirm", "domain claim", "domain release", "domain purge",
     "storage backup remove", "storage backup resume", "storage claim",
     "user totp recovery-codes", "user totp remove",
     NULL};
