@@ -6,7 +6,7 @@ from pathlib import Path
 import apt_repository
 from systems import KEPT, TOP, Builder, base, in_layer, own_architecture, own_release, run
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION = "a761bbe5", "0.7.0"
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "e510ab85", "0.8.0"
 CLONE_NEWNET = 0x40000000
 
 
@@ -23,7 +23,7 @@ def previous_packages():
     if not list(source.glob("build/package/merlion_*.deb")):
         source.mkdir(parents=True, exist_ok=True)
         run("sh", "-c", f'git archive {PREVIOUS_COMMIT} | tar -x -C "$0"', source)
-        run("env", "CC=/usr/bin/gcc", "dev/package", cwd=source)  # that release was written for Debian's compiler
+        run("dev/package", cwd=source)
     return list(source.glob("build/package/*.deb"))
 
 

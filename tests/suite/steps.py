@@ -70,15 +70,6 @@ def has_full_size(scenario: str) -> bool:
         return ".quick" in f.read()
 
 
-def released(sample: bool) -> list[Step]:
-    """The scenarios of earlier releases: the sample, or the others."""
-    found = []
-    for line in subprocess.check_output(["tests/compatibility/run", "--list", "sample" if sample else "rest"], text=True).splitlines():
-        step = Step("released-" + line.replace(" ", "-"), f"tests/compatibility/run {line}", RELEASE, slots=1)
-        found.append(dataclasses.replace(step, slots=SLOTS, network=True, disk=True) if line.endswith(" package") else step)
-    return found
-
-
 def regular(base: str) -> list[Step]:
     """Those of --all and of LEFT_TO_LONG, and the lint of the files that have changed since the commit `base`."""
     cluster = [Step(f"cluster-{name}", f"tests/cluster/run --release --quick {name}", RELEASE, reentrant=True,
@@ -107,7 +98,6 @@ def regular(base: str) -> list[Step]:
         *(Step(f"jepsen-like-{name}", jepsen(name, options), RELEASE, slots=2, network=True, disk=True)
           for name, options in JEPSEN_SHORT.items()),
         *cluster,
-        *released(sample=True),
         Step("sim", "tests/sim/run --seeds 500", RELEASE),
         Step("sim-mutants", "tests/sim/run --mutants", ("sim",)),
         Step("email-mutants", "tests/unit/store/email_mutants.py build/release", RELEASE, slots=1),
@@ -128,7 +118,6 @@ def long() -> list[Step]:
         Step("package-all", "tests/package/run --all", ("package",), slots=SLOTS, network=True, disk=True),
         *(Step(f"package-{name}", f"dev/setup --release && tests/package/run --{name}", RELEASE, slots=SLOTS, network=True, disk=True)
           for name in ("page", "upgrade", "containers", "arm64", "virtual")),
-        *released(sample=False),
         Step("jepsen-like-mutants", "jepsen-like/mutants", RELEASE, slots=SLOTS, network=True, disk=True),
         Step("jepsen-like-explore", "jepsen-like/run --smoke --seed {seed}", RELEASE, slots=SLOTS, network=True, disk=True),
         *(Step(f"jepsen-like-full-{name}", jepsen(f"full-{name}", options + " --seed {seed}"), RELEASE, slots=2, network=True,

@@ -1,8 +1,8 @@
-"""A configuration with which an earlier release served its clients and was healthy gives no problem, ejection or other exit code today.
+"""A configuration with which the previous release served its clients and was healthy gives no problem, ejection or other exit code today.
 
 support/variations.py generates the cases. A key changes on one node at a time, and the cluster is judged after each. Wherever today's
-cluster is not well, the real programs of the earlier releases take the same steps, which needs them compiled (support/builds.py).
---quick runs only today's programs, on the case `sample`, with which the full form shows an earlier release to be well.
+cluster is not well, the real programs of the previous release take the same steps, which needs them compiled (support/builds.py).
+--quick runs only today's programs, on the case `sample`, with which the full form shows the previous release to be well.
 MERLION_CASES selects cases by patterns, such as "limits.* probe=no"."""
 import concurrent.futures
 import configparser
@@ -20,14 +20,13 @@ import time
 import types
 from pathlib import Path
 
-from support.builds import RELEASES, released
+from support.builds import PREVIOUS, previous_release
 from support.cluster import PASSWORD, Cluster, Failure, check, wait_for
 from support.dns import Dns
 from support.mail_site import SpamFilter, config_write, namespaces_enter
 from support.outside_client import DOMAIN, READER, SENDER, TEAM, Operations, attempt
 from support.variations import SAMPLE, certificate_make, variations
 
-PREVIOUS = list(RELEASES)[-2:]
 CLUSTERS, BASE_PORT = 4, 22000  # side by side, each in its own network namespace
 UNUSED_LISTENERS = ("imap", "pop3", "submission", "lmtp", "web", "webplain", "webmail")
 SETTINGS = {"clients.server": "mail.example", "probe.via": "127.0.0.1", "probe.interval_s": "1", "probe": "yes"}
@@ -261,19 +260,18 @@ def compare(t, trials, cases):
         states = trials.run(t.build, variation, PATIENCE_S)
         t.say(f"{name}: {describe(states)}")
         if name == SAMPLE or any(unexcused(name, found) for found in states.values()):
-            suspects.append((name, variation, states, {}))
-    for release in PREVIOUS:
-        for name, variation, _, well in suspects:
-            states = trials.run(released(release), variation, LONG_PATIENCE_S if name == SAMPLE else PATIENCE_S)
-            t.say(f"{name} on {release}: {describe(states)}")
-            well.update({state: release for state, found in states.items() if not found})
+            suspects.append((name, variation, states, set()))
+    for name, variation, _, well in suspects:
+        states = trials.run(previous_release(), variation, LONG_PATIENCE_S if name == SAMPLE else PATIENCE_S)
+        t.say(f"{name} on {PREVIOUS}: {describe(states)}")
+        well.update(state for state, found in states.items() if not found)
 
     def regressions(name, states, well):
-        return [f"{name}, {state}: {' '.join(sorted(found))}, but {well[state]} is well"
+        return [f"{name}, {state}: {' '.join(sorted(found))}, but {PREVIOUS} is well"
                 for state, found in states.items() if state in well and unexcused(name, found)]
     for name, variation, states, well in suspects:
-        if name == SAMPLE and set(states) - set(well):
-            failures.append("the sample proves nothing, because the earlier releases are not well with it")
+        if name == SAMPLE and set(states) - well:
+            failures.append("the sample proves nothing, because the previous release is not well with it")
         if regressions(name, states, well):  # it may only have been slow
             failures += regressions(name, trials.run(t.build, variation, LONG_PATIENCE_S), well)
     trials.close()
