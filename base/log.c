@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/escape.h"
 #include "base/log_output.h"
+#include "base/url_password.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -110,6 +111,8 @@ static bool is_plain(struct slice s)
 
 static void put_field(struct buf *b, bool as_json, const char *key, struct slice value, bool number)
 {
+    struct buf hidden = {0};
+    value = url_passwords_hide(value, &hidden);
     if (as_json) {
         buf_append_byte(b, ',');
         put_quoted(b, slice_str(key));
@@ -123,6 +126,7 @@ static void put_field(struct buf *b, bool as_json, const char *key, struct slice
         buf_append_slice(b, value);
     else
         put_quoted(b, value);
+    buf_close(&hidden);
 }
 
 static void put_number(struct buf *b, bool as_json, const struct log_field *f)

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/split.h"
+#include "base/url_password.h"
 #include "ctl/backup.h"
 #include "ctl/bucket_secret.h"
 #include "ctl/commands.h"
@@ -31,7 +32,11 @@
 
 static void print(FILE *to, struct buf *text)
 {
-    fwrite(buf_slice(text).p, 1, buf_len(text), to);
+    struct buf hidden = {0};
+    struct slice shown = to == stderr ? url_passwords_hide(buf_slice(text), &hidden) : buf_slice(text);
+
+    fwrite(shown.p, 1, shown.n, to);
+    buf_close(&hidden);
     buf_close(text);
     fflush(to);
 }

@@ -1,5 +1,6 @@
 #include "node/admin/audit.h"
 
+#include "base/url_password.h"
 #include "base/clock.h"
 #include "node/identity/access/access.h"
 #include "node/admin/audit_rules.h"
@@ -70,21 +71,10 @@ void audit_add_limited(const struct admin_host *host, struct note *n)
 
 /* ---- records ---- */
 
-/* Cuts "imaps://USER:PASSWORD@HOST" after the user. */
-static struct slice url_password_cut(struct slice value)
-{
-    const struct slice rest = slice_from(value, slice_find(value, ':'));
-    const struct slice user = slice_from(rest, strlen("://")), password = slice_from(user, slice_find(user, ':'));
-    const bool has_password = slice_istarts(rest, SLICE_LITERAL("://")) &&
-                              slice_find(user, ':') < slice_find(user, '/') && slice_find(password, '@') < password.n;
-    return has_password ? slice_first(value, value.n - password.n + 1) : value;
-}
-
 /* Routes may name passwords, as "password=…". */
 static struct slice secret_cut(struct slice value)
 {
     static const char secret[] = "password=";
-    value = url_password_cut(value);
     for (size_t i = 0; i + sizeof secret - 1 <= value.n; i++)
         if (slice_istarts(slice_from(value, i), slice_str(secret)))
             return slice_first(value, i + sizeof secret - 1);
@@ -231,7 +221,8 @@ static bool shows_secret(const char *setting, struct slice value)
 {
     for (struct slice word; (word = slice_word(&value)).n > 0;) {
         struct slice secret = slice_from(word, secret_cut(word).n);
-        if ((secret.n > 0 && !secret_is_sealed(secret)) || (setting_has_secret_urls(setting) && secret_is_url(word)))
+        if ((secret.n > 0 && !secret_is_sealed(secret)) || url_password_find(word) < word.n ||
+            (setting_has_secret_urls(setting) && secret_is_url(word)))
             return true;
     }
     return false;

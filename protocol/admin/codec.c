@@ -1,6 +1,7 @@
 #include "protocol/admin/codec.h"
 
 #include "base/mem.h"
+#include "base/url_password.h"
 
 #include <stdlib.h>
 
@@ -321,15 +322,24 @@ void admin_progress_write(json_t *progress, struct buf *out)
     (void)line_write(root, ADMIN_LINE_MAX, out);
 }
 
+static json_t *error_json(const char *text)
+{
+    struct buf hidden = {0};
+    json_t *value = text_json((const char *)url_passwords_hide(slice_str(text), &hidden).p);
+
+    buf_close(&hidden);
+    return value;
+}
+
 static int error_write(int code, const char *text, const char *hint, struct buf *out)
 {
     json_t *root = json_object();
 
     json_object_set_new(root, "ok", json_false());
     json_object_set_new(root, "code", json_string(err_name(code)));
-    json_object_set_new(root, "error", text_json(text));
+    json_object_set_new(root, "error", error_json(text));
     if (hint)
-        json_object_set_new(root, "hint", text_json(hint));
+        json_object_set_new(root, "hint", error_json(hint));
     return line_write(root, ADMIN_LINE_MAX, out);
 }
 

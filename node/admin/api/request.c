@@ -1,6 +1,7 @@
 /* The life of an API request: the limits on requests in progress, and the ways to end one. */
 #include "node/admin/api/request.h"
 
+#include "base/url_password.h"
 #include "base/hash.h"
 #include "base/json.h"
 #include "node/core/runtime/client.h"
@@ -171,6 +172,14 @@ static const char *title_of(int status)
     return "Error";
 }
 
+static json_t *problem_text(const char *text)
+{
+    struct buf hidden = {0};
+    json_t *value = admin_text(url_passwords_hide(slice_str(text), &hidden));
+    buf_close(&hidden);
+    return value;
+}
+
 void api_problem(struct api_request *r, int status, const char *code, const char *hint, const char *format, ...)
 {
     char detail[1024];
@@ -178,9 +187,9 @@ void api_problem(struct api_request *r, int status, const char *code, const char
     va_start(ap, format);
     vsnprintf(detail, sizeof detail, format, ap);
     va_end(ap);
-    json_t *problem = json_pack("{s:s, s:s, s:i, s:o, s:s, s:o*}", "type", "about:blank", "title", title_of(status),
-                                "status", status, "detail", admin_text(slice_str(detail)), "code", code, "hint",
-                                hint ? admin_text(slice_str(hint)) : NULL);
+    json_t *problem =
+        json_pack("{s:s, s:s, s:i, s:o, s:s, s:o*}", "type", "about:blank", "title", title_of(status), "status", status,
+                  "detail", problem_text(detail), "code", code, "hint", hint ? problem_text(hint) : NULL);
     finish(r, status, "application/problem+json", "problem", problem);
 }
 

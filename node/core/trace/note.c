@@ -4,6 +4,7 @@
 #include "base/domain_part.h"
 #include "base/hash.h"
 #include "base/subaddress.h"
+#include "base/url_password.h"
 #include "base/varint.h"
 #include "protocol/mime/idn.h"
 
@@ -35,7 +36,9 @@ static void octets_put(struct note *n, enum note_tag tag, struct slice text)
 
 void note_text(struct note *n, enum note_tag tag, struct slice text)
 {
-    octets_put(n, tag, slice_first(text, NOTE_TEXT_MAX));
+    struct buf hidden = {0};
+    octets_put(n, tag, slice_first(url_passwords_hide(text, &hidden), NOTE_TEXT_MAX));
+    buf_close(&hidden);
 }
 
 void note_number(struct note *n, enum note_tag tag, uint64_t number)

@@ -7,6 +7,7 @@ import os
 import subprocess
 import time
 
+from support.api import Api
 from support.cluster import PASSWORD, check
 from support.mail import Imap
 from support.mailctl import ask
@@ -122,6 +123,26 @@ def ignored(t, node):
     check("is ignored" in node.ctl("user", "unlock", ANN, "--password-stdin", text="\n").stderr, "an unused password gets no warning")
 
 
+def url_passwords(node):
+    """A URL with a password is given to the wrong argument. No error, log line or audit record may repeat the password."""
+    secret = "Old/s3cret-4711"
+    url = f"imaps://ann@old.example:{secret}@127.0.0.1:9"
+    commands = [("user", "show", url), ("user", "add", url, "--password-stdin"), ("user", "show", ANN, url), ("user", url), (url,),
+                ("user", "show", ANN, f"--{url}"), ("user", "quota", ANN, url), ("user", "forward", ANN, url), ("alias", "add", url, ANN),
+                ("domain", "add", url), ("domain", "old-server", DOMAIN, url), ("migration", "start", url, "--password-stdin"),
+                ("settings", "set", url, "1"), ("settings", "set", "postmaster", url), ("import", "pop3" + url[5:], "--user", ANN),
+                ("apply", url), ("user", "import", url), ("audit", "--since", url), ("status", "--socket", url), ("node", "add", "n9", url)]
+    for words, form in itertools.product(commands, ([], ["--json"])):
+        r = node.ctl(*words, *form, text=PASSWORD + "\n", ok=False)
+        check(r.returncode and "s3cret" not in r.stdout + r.stderr, f"{words} exits with {r.returncode}: {r.stdout}{r.stderr}")
+    refusal = Api.with_token(node, name="urls").refused("user quota", address=url, quota="1M")
+    check("s3cret" not in repr(vars(refusal)), f"the API answers {vars(refusal)}")
+    audit = node.ctl("audit").stdout + node.ctl("audit", "dump").stdout
+    check("imaps://ann@old.example:***@127.0.0.1:9" in audit, "the audit log lacks the rest of the URL")
+    for name, text in ("audit log", audit), ("log", node.log_text()):
+        check("s3cret" not in text, f"the {name} has {[line for line in text.splitlines() if 's3cret' in line]}")
+
+
 def run(t):
     cluster = t.cluster(nodes=1, settings=["limits.password_cost=1"])
     node = cluster.nodes[0]
@@ -132,3 +153,4 @@ def run(t):
     meanings(node)
     harmless(node)
     ignored(t, node)
+    url_passwords(node)
