@@ -1,11 +1,11 @@
 #include "base/order.h"
-#include "store/domain_limits.h"
 #include "store/domain_place.h"
 #include "store/everyone.h"
-#include "store/grants.h"
 #include "store/hidden.h"
 #include "store/migration.h"
 #include "store/old_server.h"
+#include "store/postmaster.h"
+#include "store/safe_defaults.h"
 #include "store/sieve.h"
 #include "store/tables/address_history_schema.h"
 #include "store/tables/text.h"
@@ -65,6 +65,7 @@ struct store_list {
     uint64_t home;                /* hash of the domain of the address itself */
     bool elsewhere;               /* the address itself is in no domain of ours */
     bool truncated;
+    bool no_first_user; /* treat the postmaster as STORE_FORMAT_SAFE_DEFAULTS does, in any format */
     struct resolve_foreign *foreign;
     struct slice watched; /* is this address met? */
     bool met;
@@ -365,123 +366,23 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
     }
 }
 
-/* Whom postmaster's mail goes to when nobody is named for it. */
-struct pick {
-    struct store_view *view;
-    bool is_for_cluster; /* a customer's users are left out */
-    uint64_t id;
-    unsigned rank; /* 0: active and within its quotas; 1: active; 2: locked, or a leaver; 3: nobody */
-    unsigned seen;
-};
-
-static unsigned pick_rank(const struct pick *p, const struct store_account *a)
-{
-    if (p->is_for_cluster && store_domain_is_hosted(p->view, address_domain(a->address)))
-        return 3;
-    if (a->state == ACCOUNT_LOCKED || (!account_logs_in(a->state) && !store_everyone_has(p->view, a->id)))
-        return 2;
-    return store_account_full(a) ? 1 : 0;
-}
-
-static bool pick_see(void *arg, const struct store_account *a)
-{
-    struct pick *p = arg;
-    unsigned rank = pick_rank(p, a);
-    if (rank < p->rank) {
-        p->rank = rank;
-        p->id = a->id;
-    }
-    return p->rank > 0 && ++p->seen < LOOKUPS_MAX;
-}
-
-static bool pick_keep(struct store_list *l, const struct pick *p)
+static bool postmaster_keep(struct store_list *l, struct store_view *v, uint64_t id)
 {
     struct store_account a;
-    if (p->rank == 3 || store_account_get(p->view, p->id, &a))
+    if (id == 0 || store_account_get(v, id, &a))
         return false;
-    l->allowance |= store_account_within_allowance(p->view, &a);
-    account_keep(l, p->id, a.address);
+    l->allowance |= store_account_within_allowance(v, &a);
+    account_keep(l, id, a.address);
     return true;
 }
 
-/* Never just any user of another domain: whoever reads this mail can obtain certificates. */
-static bool anybody(struct store_list *l, struct store_view *v, struct slice domain)
-{
-    struct pick p = {.view = v, .is_for_cluster = domain.n == 0, .rank = 3};
-    struct store_domain_rename rename;
-    store_account_each(v, domain, slice_make(NULL, 0), pick_see, &p);
-    if (p.rank > 0 && store_domain_rename_get(v, &rename) && slice_eq(domain, rename.to))
-        store_account_each(v, rename.from, slice_make(NULL, 0), pick_see, &p);
-    return pick_keep(l, &p);
-}
-
-/* The search for somebody who is responsible for a domain without users. */
-struct deputy {
-    struct pick pick;
-    struct arena *arena;
-    struct slice domain, domain_id;
-    const char *role;
-};
-
-static bool deputy_see(struct deputy *d, uint64_t account)
-{
-    struct store_account a;
-    if (account && store_account_get(d->pick.view, account, &a) == 0 && account_logs_in(a.state))
-        return pick_see(&d->pick, &a);
-    return ++d->pick.seen < LOOKUPS_MAX;
-}
-
-static bool grant_see(void *arg, struct slice name, struct slice grant)
-{
-    struct deputy *d = arg;
-    struct grant_scope scope = grant_scope_of(grant, d->domain_id);
-    bool holds = slice_eq(scope.role, slice_str(d->role)) && (scope.has_domain || d->domain_id.n == 0);
-    return deputy_see(d, holds ? role_key_account(name) : 0);
-}
-
-static bool alias_see(void *arg, struct slice alias, struct slice targets)
-{
-    struct deputy *d = arg;
-    bool goes_on = slice_eq(address_domain(alias), d->domain) && ++d->pick.seen < LOOKUPS_MAX;
-    for (struct slice target; goes_on && targets.n > 0; targets = slice_from(targets, target.n + 1)) {
-        target = slice_first(targets, slice_find(targets, 0));
-        goes_on = deputy_see(d, address_path_find(view_reader(d->pick.view), d->arena, target).account);
-    }
-    return goes_on;
-}
-
-/* domain_id: empty for a role that is not confined. */
-static bool role_holder(struct store_list *l, struct store_view *v, const char *role, struct slice domain_id)
-{
-    struct deputy d = {.pick = {.view = v, .rank = 3}, .domain_id = domain_id, .role = role};
-    store_attribute_each(v, owner_cluster(), SLICE_LITERAL(ROLE_PREFIX), SLICE_LITERAL(""), grant_see, &d);
-    return pick_keep(l, &d.pick);
-}
-
-/* Its administrator, one of the operator's users who gets its mail, or the operator. address: its postmaster. */
-static bool deputy(struct store_list *l, struct store_view *v, struct slice address)
-{
-    struct deputy d = {
-        .pick = {.view = v, .is_for_cluster = true, .rank = 3}, .arena = &l->arena, .domain = address_domain(address)};
-    if (store_attribute_get(v, owner_domain(d.domain), SLICE_LITERAL(DOMAIN_ID_ATTRIBUTE), &d.domain_id) == 0 &&
-        role_holder(l, v, "domain-administrator", d.domain_id))
-        return true;
-    store_alias_each(v, slice_from(address, slice_find(address, '@')), alias_see, &d);
-    return pick_keep(l, &d.pick) || role_holder(l, v, "administrator", SLICE_LITERAL(""));
-}
-
-static bool has_catch_all(struct store_view *v, struct slice address)
-{
-    struct store_domain d;
-    return store_domain_find(v, address_domain(address), &d) == 0 && d.catch_all.n && !slice_eq(d.catch_all, address);
-}
-
-/* RFC 5321 4.5.1: mail for postmaster is taken within the allowance over quota, and by a locked account when there are no
- * others. But mail that the domain's own postmaster list refuses is not for the cluster's postmaster to read. */
+/* RFC 5321 4.5.1: mail for postmaster is taken within the allowance over quota. But mail that the domain's own postmaster list
+ * refuses is not for the cluster's postmaster to read. */
 static void postmaster_go_on(struct store_list *l, struct store_view *v, const struct step *s)
 {
-    struct slice address = slice_make(s->text, s->n), value, named;
+    struct slice address = slice_make(s->text, s->n), domain = address_domain(address), value, named;
     bool somebody = l->found > s->before || (l->again > s->again && l->found > 0); /* who has it already, maybe */
+    bool takes_any_user = !l->no_first_user && store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS;
     if (s->kind == STEP_POSTMASTER && !somebody) {
         if (l->denied > s->denied || (l->again > s->again && l->denied > 0))
             return;
@@ -489,10 +390,10 @@ static void postmaster_go_on(struct store_list *l, struct store_view *v, const s
         if (store_setting_get(v, SLICE_LITERAL("postmaster"), &value) == 0 && address_check(&l->arena, value, &named) &&
             is_new(l, named))
             name_look_up(l, v, named);
-    } else if (somebody || anybody(l, v, address_domain(address)) ||
-               (address_domain(address).n > 0 && !has_catch_all(v, address) && deputy(l, v, address))) {
+    } else if (somebody || postmaster_keep(l, v, store_postmaster_administrator(v, domain)) ||
+               (takes_any_user && postmaster_keep(l, v, store_postmaster_first_user(v, domain)))) {
         l->room |= l->allowance;
-    } else {
+    } else if (takes_any_user) {
         catch_all(l, v, address);
     }
 }
@@ -604,6 +505,21 @@ enum resolve store_resolve_gated(struct store_view *v, struct slice address, str
     *n_r = l.n;
     list_close(&l);
     return r;
+}
+
+bool store_postmaster_is_missing(struct store_view *v, struct slice domain)
+{
+    struct store_list l;
+    struct buf address = {0};
+    buf_append_str(&address, domain.n > 0 ? "postmaster@" : "postmaster");
+    buf_append_slice(&address, domain);
+    list_init(&l, v, buf_slice(&address), 1, NULL);
+    l.no_first_user = true;
+    steps_run(&l, v, UINT32_MAX / 2);
+    enum resolve r = verdict(&l);
+    list_close(&l);
+    buf_close(&address);
+    return r == RESOLVE_UNKNOWN || r == RESOLVE_LOCKED;
 }
 
 struct store_list *store_list_begin(struct store_view *v, struct slice address, unsigned max,

@@ -16,7 +16,7 @@ static const struct effect meetings = {"meetings-orphaned",
                                        "meeting", "meetings"};
 static const struct effect scheduled = {"scheduled-mail-canceled", "Scheduled mail is not sent", "user", "users"};
 static const struct effect postmaster = {
-    "postmaster-emptied", "Postmaster's mail goes to the setting postmaster, or else to an ordinary user", "alias",
+    "postmaster-emptied", "Postmaster's mail goes to the setting postmaster, or else to an administrator", "alias",
     "aliases"};
 
 /* The first row that matches a reference counts. */

@@ -27,7 +27,7 @@ static json_t *note_of(const json_t *reference)
     const char *fate = json_get_string(reference, "on_removal");
     if (reference_empties_postmaster(reference))
         return json_sprintf("The alias %s now has no target. Its mail goes to the setting postmaster or, without that, "
-                            "to an ordinary user: run mailctl domain postmaster.",
+                            "to an administrator: run mailctl domain postmaster.",
                             json_get_string(reference, "name"));
     for (size_t i = 0; i < sizeof notes / sizeof *notes; i++)
         if (strcmp(kind, notes[i][0]) == 0 && strcmp(fate, notes[i][1]) == 0)

@@ -8,6 +8,7 @@
 #include "store/address.h"
 #include "store/dead_targets.h"
 #include "store/hidden.h"
+#include "store/postmaster.h"
 #include "store/queue.h"
 
 #include <pthread.h>
@@ -50,40 +51,28 @@ static json_t *no_filter_notice(const struct replication_status *s)
 
 /* ---- aliases ---- */
 
-enum { SEARCH_STEPS = 20 * 1000, POSTMASTER_STEPS = 2000, ALIASES_NAMED = 10 };
+enum { SEARCH_STEPS = 20 * 1000, POSTMASTER_DOMAINS = 50, ALIASES_NAMED = 10 };
 
-enum finding_kind { LEADS_NOWHERE, HAS_DEAD_TARGET, LACKS_POSTMASTER, FINDING_KINDS };
+enum finding_kind { LEADS_NOWHERE, HAS_DEAD_TARGET, FINDING_KINDS };
 
 struct findings {
     enum finding_kind kind;
     json_t *aliases;
     struct store_view *view;
-    char postmaster[ADDRESS_TEXT_MAX]; /* of the previous alias's domain */
 };
 
-/* True for the first alias of such a domain. */
-static bool lacks_postmaster(struct findings *f, struct slice alias)
+static void finding_add(void *findings, struct slice address)
 {
-    struct slice domain = address_domain(alias);
-    uint64_t account;
-    unsigned n;
-    if (slice_eq(domain, address_domain(slice_str(f->postmaster))))
-        return false;
-    snprintf(f->postmaster, sizeof f->postmaster, "postmaster@%.*s", (int)domain.n, (const char *)domain.p);
-    enum resolve found = store_resolve(f->view, slice_str(f->postmaster), &account, 1, &n, NULL);
-    return found == RESOLVE_UNKNOWN || found == RESOLVE_LOCKED;
+    if (json_array_size(findings) <= ALIASES_NAMED)
+        json_array_append_new(findings, json_stringn((const char *)address.p, address.n));
 }
 
 static bool alias_see(void *arg, struct slice alias, unsigned live, unsigned dead)
 {
     struct findings *f = arg;
     bool found = f->kind == HAS_DEAD_TARGET ? live > 0 && dead > 0 : live == 0;
-    if (f->kind == LACKS_POSTMASTER) {
-        found = lacks_postmaster(f, alias);
-        alias = slice_str(f->postmaster);
-    }
-    if (found && json_array_size(f->aliases) <= ALIASES_NAMED)
-        json_array_append_new(f->aliases, json_stringn((const char *)alias.p, alias.n));
+    if (found)
+        finding_add(f->aliases, alias);
     return found;
 }
 
@@ -96,11 +85,21 @@ static json_t *aliases_find(struct store *store, enum finding_kind kind)
     if (store_view_open(store, &f.view) != 0)
         return f.aliases;
     pthread_mutex_lock(&lock);
-    store_dead_targets_search(f.view, &searches[kind], kind == LACKS_POSTMASTER ? POSTMASTER_STEPS : SEARCH_STEPS,
-                              alias_see, &f);
+    store_dead_targets_search(f.view, &searches[kind], SEARCH_STEPS, alias_see, &f);
     pthread_mutex_unlock(&lock);
     store_view_close(&f.view);
     return f.aliases;
+}
+
+static json_t *missing_postmasters(struct store *store)
+{
+    struct store_view *v;
+    json_t *addresses = json_array();
+    if (store_view_open(store, &v) != 0)
+        return addresses;
+    store_postmasters_missing(v, POSTMASTER_DOMAINS, finding_add, addresses);
+    store_view_close(&v);
+    return addresses;
 }
 
 /* Takes the reference. NULL if there are no addresses. */
@@ -242,11 +241,11 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
                   quarantine_notice(store), is_filter_expected(store) ? no_filter_notice(s) : NULL,
                   addresses_notice(
                       "aliases", aliases_find(store, LEADS_NOWHERE), "alias-leads-nowhere", "aliases that lead nowhere",
-                      "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an ordinary "
-                      "user. Add a target with mailctl alias add, or run mailctl alias remove"),
-                  addresses_notice("aliases", aliases_find(store, LACKS_POSTMASTER), "postmaster-missing",
-                                   "postmasters whose mail is rejected",
-                                   "Run mailctl domain postmaster, or mailctl settings set postmaster ADDRESS"),
+                      "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an "
+                      "administrator. Add a target with mailctl alias add, or run mailctl alias remove"),
+                  addresses_notice("aliases", missing_postmasters(store), "postmaster-missing",
+                                   "postmaster addresses that reach neither a named user nor an administrator",
+                                   "Run mailctl settings set postmaster ADDRESS"),
                   addresses_notice(
                       "aliases", aliases_find(store, HAS_DEAD_TARGET), "alias-target-unknown",
                       "aliases with a target that has no recipient",

@@ -70,6 +70,7 @@ def full_members(w):
 
     for user in ANN, AMY:
         w.ctl("user", "quota", user, "1K")
+    w.ctl("domain", "postmaster", "b.example", BOB)
     w.send("large", "sam@spf.example", "team@b.example", size=4_300_000)
     w.send("excess", BOB, "team@b.example", user=BOB)
     w.send("forged", "sam@plain.example", "team@b.example")

@@ -215,6 +215,7 @@ def run(t):
         cluster = t.cluster(nodes=1, settings=[f"queue.resolvers={dns.address}"])
         cluster.add_users(len(USERS), sloppy.DOMAIN)
         ours, theirs = Observer(cluster.nodes[0], tls=True).run(), reference.result()
+    cluster.nodes[0].ctl("settings", "set", "postmaster", cluster.users[0])
     postmaster(cluster.nodes[0])
     # After different verdicts, only one side has further observations.
     compared = ours.seen.keys() & theirs.seen.keys()

@@ -90,6 +90,7 @@ def configure(site):
     first.ctl("settings", "set", "check.trusted", "none")
     first.ctl("settings", "set", "queue.private", "yes")
     first.ctl("domain", "sign", DOMAIN)
+    first.ctl("domain", "postmaster", DOMAIN, site.cluster.users[0])
     for words in ["add"], ["sign"], ["limit", "--max-users", "5"]:  # it sorts first, but reports must not bear a customer's name
         first.ctl("domain", words[0], "customer.example", *words[1:])
     zone = first.ctl("domain", "dns", DOMAIN).stdout

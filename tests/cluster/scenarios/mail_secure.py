@@ -382,6 +382,7 @@ def rotated(cluster, user, clock):
     def keys():
         records = json.loads(first.ctl("domain", "dns", "example.sg", "--json").stdout)["records"]
         return sorted(r["record"] for r in records if "_domainkey" in r["record"])
+    first.ctl("domain", "postmaster", "example.sg", user)
     before = keys()
     clock.advance(2 * 86400)
 

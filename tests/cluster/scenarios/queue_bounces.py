@@ -66,7 +66,7 @@ def remote_postmaster(w):
 
 
 def domain_without_users(w):
-    """Its default postmaster is a user of another domain, who must not get its mail."""
+    """It has no postmaster, and no user of another domain may get its mail."""
     w.ctl("domain", "add", "empty.example")
     w.ctl("alias", "add", "sales@empty.example", "gone@far.example")
     text = w.send("no-users", "ann@plain.example", "sales@empty.example")
@@ -99,7 +99,7 @@ def submitters(w):
     w.ctl("alias", "add", "role@a.example", boss)
     w.ctl("user", "lock", locked, "--refuse-mail")
     w.ctl("user", "remove", lee, "--yes")
-    w.user(lee)  # the first user of the domain, and so its default postmaster
+    w.user(lee)
     w.fail_deferred()
     w.unreported(1)
     w.settle(left=1)

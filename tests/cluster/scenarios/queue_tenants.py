@@ -1,10 +1,11 @@
 """A forward never borrows another domain's name, and mail does not fall to users who were not meant to get it."""
 import json
+import smtplib
 import os
 import re
 import subprocess
 
-from support import jmap_sending
+from support import jmap_sending, upgrading
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Smtp
 from support.quarantine import count, quarantined
@@ -141,13 +142,36 @@ def postmasters(w):
     w.ctl("domain", "add", "bare.example")
     w.ctl("alias", "add", "info@bare.example", "owner@far.example")
     refusal = inbound(w, "nobody", PAT, "postmaster@bare.example", PAT)
-    check("550" in (refusal or "") and missing() == ["postmaster@bare.example"], f"{refusal}; status names {missing()}")
+    check("550" in (refusal or "") and missing() == ["postmaster@bare.example", "postmaster"], f"{refusal}; status names {missing()}")
+    w.user("aaron@bare.example")
+    w.ctl("domain", "add", "bare.example", "--catch-all", "aaron@bare.example")
+    for address in "postmaster@bare.example", "postmaster":
+        check("550" in (inbound(w, "ordinary", PAT, address, PAT) or ""), f"an ordinary user gets the mail for {address}")
     w.ctl("domain", "limit", "a.example", "--max-users", "10")
-    w.send("cluster", PAT, "postmaster")
-    check((count(w, ANN, "cluster"), count(w, BOSS, "cluster")) == (0, 1), "a customer is the cluster's postmaster")
     w.set("postmaster", BOSS)
     w.send("named", PAT, "postmaster@bare.example")
     check(count(w, BOSS, "named") == 1 and not missing(), "the setting has no effect")
+
+
+def postmaster_at_upgrade(t, w):
+    """Finalizing lists the addresses that only an ordinary user served, and rejects their mail from then on."""
+    def is_accepted(address):
+        with smtplib.SMTP("127.0.0.1", node.port["smtp"], timeout=60) as s:
+            s.ehlo()
+            s.mail(PAT)
+            return s.rcpt(address)[0] == 250
+
+    cluster = upgrading.previous_cluster(t, nodes=1, settings=[f"queue.resolvers={w.dns.address}"])
+    node = cluster.nodes[0]
+    cluster.add_users(1, "unnamed.example")
+    named = cluster.add_users(1, "named.example")[-1]
+    node.ctl("domain", "postmaster", "named.example", named)
+    upgrading.upgrade(cluster)
+    check(is_accepted("postmaster@unnamed.example"), "the postmaster's mail is rejected before finalizing")
+    listed = upgrading.affected(node)["postmaster-missing"]
+    check(listed == ["postmaster@unnamed.example", "postmaster"], f"finalizing lists {listed}")
+    upgrading.finalize(cluster)
+    check([is_accepted(f"postmaster@{name}.example") for name in ("named", "unnamed")] == [True, False], "after finalizing")
 
 
 def deputies(w):
@@ -164,11 +188,14 @@ def deputies(w):
     w.ctl("role", "grant", root, "administrator")
     check(readers("operator") == [root], "the cluster's administrator")
     w.ctl("alias", "add", "sales@brand.example", clerk)
-    check(readers("target") == [clerk], "the user who gets the domain's mail")
+    check(readers("target") == [root], "a user who only gets the domain's mail")
     w.ctl("role", "grant", customer, "domain-administrator", "--domain", "bare.example")
-    check(readers("other-role") == [clerk], "another domain's administrator")
+    check(readers("other-role") == [root], "another domain's administrator")
     w.ctl("role", "grant", customer, "domain-administrator", "--domain", "brand.example")
     check(readers("own-role") == [customer], "the domain's administrator")
+    w.ctl("user", "lock", customer, "--yes")
+    w.send("locked-role", PAT, "postmaster@brand.example")
+    check(count(w, root, "locked-role") == 1, "a locked administrator gets the mail")
     for user in customer, root, clerk:
         w.ctl("user", "remove", user, "--yes")
     w.set("postmaster", BOSS)
@@ -253,3 +280,4 @@ def run(t):
         t.say(f"{part.__name__}: ok")
     w.cluster.verify()
     before_finalize(t, w)
+    postmaster_at_upgrade(t, w)

@@ -252,6 +252,7 @@ def staged(w):
     expect(inbound("locked", f"cy@{DOMAIN}"), "550 5.2.1")
     w.ctl("domain", "add", DOMAIN, "--catch-all", ANN)
     expect(inbound("caught", f"nobody@{DOMAIN}"), "250")
+    w.set("postmaster", ANN)
     expect(inbound("postmaster", f"postmaster@{DOMAIN}"), "250")
     check(sum(b"Subject: caught" in m or b"Subject: postmaster" in m for m in w.inbox(ANN)) == 2, "catch-all or postmaster")
     w.ctl("domain", "add", DOMAIN, "--catch-all", "none")

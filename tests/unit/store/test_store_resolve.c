@@ -110,8 +110,8 @@ static void test_rules(void **state)
     qx_close(&q);
 }
 
-/* RFC 5321 4.5.1: whatever state the accounts are in, somebody gets postmaster's mail. Each row changes something
- * first. */
+/* RFC 5321 4.5.1: before format 8, somebody gets postmaster's mail whatever state the accounts are in. Each row
+ * changes something first. The scenario queue-tenants has the administrators. */
 static void test_postmaster(void **state)
 {
     enum change { NOTHING, LOCK, UNLOCK, USER, ALIAS, SETTING };

@@ -9,6 +9,7 @@
 #include "store/domains.h"
 #include "store/ownership.h"
 #include "store/queue_handover.h"
+#include "store/safe_defaults.h"
 
 #include <stdio.h>
 
@@ -66,10 +67,10 @@ static void remote_add(struct resolve_foreign *f, const char *address)
     f->count++;
 }
 
-/* Whether the operator chose the account, as opposed to the default: the first user of the domain, else of any domain. */
-static bool is_named_postmaster(const struct search *s, uint64_t id, struct slice postmaster)
+/* Before STORE_FORMAT_SAFE_DEFAULTS, the postmaster can also be the first user of the domain, or else of any domain. */
+static bool is_chosen_postmaster(const struct search *s, uint64_t id, struct slice postmaster)
 {
-    return store_address_belongs(s->v, id, postmaster) ||
+    return store_view_format(s->v) >= STORE_FORMAT_SAFE_DEFAULTS || store_address_belongs(s->v, id, postmaster) ||
            store_address_belongs(s->v, id, setting_value(s->v, SETTING_POSTMASTER));
 }
 
@@ -87,13 +88,13 @@ static bool may_receive(const struct search *s, uint64_t id, struct slice postma
     struct store_account account;
     if (store_account_get(s->v, id, &account) || !store_queue_notice_fits(s->v, &account))
         return false;
-    if (is_in_other_domain(&account, postmaster) && !is_named_postmaster(s, id, postmaster))
+    if (is_in_other_domain(&account, postmaster) && !is_chosen_postmaster(s, id, postmaster))
         return false;
     if (account.created_ms <= s->a->i.received_ms)
         return true;
     if (postmaster.n == 0 || store_address_belongs(s->v, id, s->sender))
         return false;
-    return s->a->i.account == 0 || is_named_postmaster(s, id, postmaster);
+    return s->a->i.account == 0 || is_chosen_postmaster(s, id, postmaster);
 }
 
 static void address_add(struct search *s, struct slice address, bool as_sender)
@@ -202,7 +203,7 @@ static struct slice postmasters_add(struct search *s, const int *kinds)
     }
     if (has_recipients(s->letter))
         return to;
-    /* Without the setting, plain "postmaster" is the first user of any domain, who must not get another domain's mail. */
+    /* Without the setting, plain "postmaster" adds nobody who may get the domain's mail. */
     if (to.n == 0 || setting_value(s->v, SETTING_POSTMASTER).n > 0)
         address_add(s, SLICE_LITERAL("postmaster"), false);
     return SLICE_LITERAL("postmaster");
