@@ -25,6 +25,7 @@ struct command {
     bool limit_is_one_page; /* with --limit, further pages are not fetched */
     bool prints_new_leader; /* with --wait and no target, the result is known only afterwards */
     bool prints_after_wait; /* with --wait, the result is printed only once it is true */
+    bool always_previews;   /* the preview is printed also with --yes, and with --json to standard error */
     bool notes_to_stderr;   /* its output is usually redirected to a file */
 };
 

@@ -1,6 +1,7 @@
 #include "ctl/preview.h"
 
 #include "base/json.h"
+#include "ctl/commands.h"
 #include "ctl/connection.h"
 #include "ctl/prompt.h"
 #include "ctl/run.h"
@@ -54,14 +55,19 @@ bool preview_write(const json_t *preview, struct buf *out)
     return !complete || json_array_size(effects) > 0;
 }
 
-bool preview_print(const json_t *preview)
+static bool preview_print_to(FILE *to, const json_t *preview)
 {
     struct buf out = {0};
     bool warns = preview_write(preview, &out);
 
-    ctl_print_escaped(stdout, buf_slice(&out));
+    ctl_print_escaped(to, buf_slice(&out));
     buf_close(&out);
     return warns;
+}
+
+bool preview_print(const json_t *preview)
+{
+    return preview_print_to(stdout, preview);
 }
 
 /* `cluster time` needs no quorum. Releases before 0.5.0 lack it, and 0.5.0 lacks the field. */
@@ -112,15 +118,16 @@ static bool warning_print(const struct options *o)
     struct admin_answer answer = {0};
     struct err_detail why;
     bool warns = true;
+    FILE *to = o->json ? stderr : stdout;
     int rc = preview_ask(o, &answer, &why);
 
     if (rc == 0 && answer.kind == ADMIN_OK) {
-        warns = preview_print(answer.data);
+        warns = preview_print_to(to, answer.data);
     } else {
-        ctl_print_escaped(stdout, SLICE_LITERAL("Cannot tell what this command affects: "));
-        ctl_print_lines(stdout, slice_str(rc                            ? why.text
-                                          : answer.code == ERR_NOTFOUND ? "the node runs an earlier release"
-                                                                        : answer.text));
+        ctl_print_escaped(to, SLICE_LITERAL("Cannot tell what this command affects: "));
+        ctl_print_lines(to, slice_str(rc                            ? why.text
+                                      : answer.code == ERR_NOTFOUND ? "the node runs an earlier release"
+                                                                    : answer.text));
     }
     admin_answer_close(&answer);
     return warns;
@@ -132,7 +139,7 @@ int preview_confirm(const struct options *o, const char *question, struct err_de
 
     if (wanted < 0)
         return wanted;
-    if (wanted && warning_print(o) && !question)
+    if ((wanted || command_of(o)->always_previews) && warning_print(o) && wanted && !question)
         question = "Continue?";
     return question && !o->yes ? confirm(question, e) : 0;
 }

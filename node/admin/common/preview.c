@@ -36,22 +36,29 @@ void preview_add(struct preview *p, const struct effect *e, struct slice name, u
     if (name.n == 0)
         return;
     json_int_t count = member_add(row, "count", 1);
-    if (count > PREVIEW_NAMES_MAX && !p->lists_all)
+    p->name_bytes += name.n + strlen("\"\",");
+    if (count > PREVIEW_NAMES_MAX && (!p->lists_all || p->name_bytes > ADMIN_LINE_MAX / 4 * 3))
         return;
     json_string_set(json_object_get(row, "unit"), count == 1 ? e->one : e->many);
     json_array_append_new(json_object_get(row, "names"), admin_text(name));
 }
 
+static bool is_complete(const struct preview *p)
+{
+    return p->lists_all || p->rows <= PREVIEW_ROWS_MAX;
+}
+
 bool preview_step(struct preview *p)
 {
-    return ++p->rows <= PREVIEW_ROWS_MAX;
+    p->rows++;
+    return is_complete(p);
 }
 
 json_t *preview_finish(struct preview *p)
 {
     json_t *effects = p->effects ? p->effects : json_array();
     p->effects = NULL;
-    return json_pack("{s:o, s:b}", "effects", effects, "complete", p->rows <= PREVIEW_ROWS_MAX);
+    return json_pack("{s:o, s:b}", "effects", effects, "complete", is_complete(p));
 }
 
 /* ---- arguments and users ---- */

@@ -43,8 +43,9 @@ struct preview {
     int64_t now_ms;
     const void *arg; /* preview_start */
     json_t *effects;
-    size_t rows;    /* read so far */
-    bool lists_all; /* the operator must act on each name, so PREVIEW_NAMES_MAX does not apply */
+    size_t rows, name_bytes; /* so far */
+    bool
+        lists_all; /* the operator must act on each name: all rows are read, and as many names are listed as an answer holds */
 };
 
 typedef void preview_counter(struct preview *p);
