@@ -29,7 +29,7 @@ static const struct list_setting {
     {SETTING_QUEUE_ROUTES, LINES, ""},      {SETTING_QUEUE_SOURCES, REPEATED_LINES, ""},
     {SETTING_QUEUE_WARMUP, LINES, ""},      {SETTING_RELAY_NETWORKS, WORDS_WITH_OPTIONS, ""},
     {SETTING_RELAY_SENDERS, WORDS, NULL},   {SETTING_CHECK_GATEWAYS, WORDS, ""},
-    {SETTING_CHECKLIST_SKIP, WORDS, ""},
+    {SETTING_CHECKLIST_SKIP, WORDS, ""},    {SETTING_FILTER_SPAM_MILTERS, WORDS, ""},
 };
 
 static const struct list_setting *list_find(const struct setting *known)

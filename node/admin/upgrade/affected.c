@@ -1,7 +1,11 @@
 /* The preview of `mailctl upgrade finalize`. */
 #include "node/admin/upgrade/affected.h"
 
+#include "node/operations/readiness/drift.h"
+#include "node/operations/readiness/readiness.h"
 #include "store/safe_defaults.h"
+
+#include <stdio.h>
 
 static void finalize_count(struct preview *p)
 {
@@ -12,4 +16,20 @@ static void finalize_count(struct preview *p)
 #include "node/admin/upgrade/affected.def"
 #undef AFFECTED
 }
-ADMIN_PREVIEW(upgrade_finalize, finalize_count)
+
+/* The nodes' configurations belong to the main loop, so the counters get a copy. */
+static void finalize_preview(struct admin_call *c)
+{
+    struct upgrade_nodes *nodes = mem_zalloc(sizeof *nodes);
+    struct node_configs all = {};
+    if (c->host->readiness)
+        readiness_configs(c->host->readiness, &all);
+    for (; nodes->n < all.n; nodes->n++) {
+        const struct config *config = all.nodes[nodes->n].config;
+        struct upgrade_node *node = &nodes->list[nodes->n];
+        (void)snprintf(node->name, sizeof node->name, "%s", config->name);
+        (void)snprintf(node->milters, sizeof node->milters, "%s", config->filter_milter ? config->filter_milter : "");
+    }
+    preview_start(c, finalize_count, nodes);
+}
+admin_handler *const admin_preview_upgrade_finalize = finalize_preview;

@@ -5,6 +5,14 @@
 
 #include "node/admin/common/preview.h"
 
+/* The preview's `arg`: what maild.conf says on each node. */
+struct upgrade_nodes {
+    unsigned n;
+    struct upgrade_node {
+        char name[64], milters[1024];
+    } list[REPLICATION_MEMBERS_MAX + 1];
+};
+
 #define AFFECTED(name) void upgrade_affected_##name(struct preview *p);
 #include "node/admin/upgrade/affected.def"
 #undef AFFECTED

@@ -267,10 +267,22 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "guide/spam-filtering.md#when-the-filter-is-down"},
     {.code = PROBLEM_MILTER,
      .old_prefix = "a milter does not answer",
-     .advice = "Mail is accepted without the milter, or deferred if `mailctl settings get filter.on_failure` says so. "
-               "The log names the milter.",
+     .advice = "The log names the milter. Start or repair it. Meanwhile the node defers mail, unless "
+               "`filter.spam_milters` names the milter or an upgrade from 0.8.0 is not finalized: then "
+               "`filter.on_failure` decides.",
      .command = "journalctl -u maild -g 'filter does not answer'",
-     .runbook = "guide/spam-filtering.md#milter-limits-and-failures"},
+     .runbook = "guide/spam-filtering.md#when-the-virus-scanner-is-down"},
+    {.code = PROBLEM_SCANNER,
+     .advice =
+         "Senders retry, and users can read mail but not send it. Repair the milter that the log names on any one "
+         "node. If mail cannot wait, `mailctl settings add filter.spam_milters MILTER` lets it pass unscanned.",
+     .command = "journalctl -u maild -g 'filter does not answer'",
+     .grave = true,
+     .runbook = "guide/spam-filtering.md#when-the-virus-scanner-is-down"},
+    {.code = PROBLEM_SCANNER_LIMIT,
+     .advice = "Raise the size limits in clamd.conf and clamav-milter.conf, and restart both. For the ClamAV of "
+               "merlion-setup, run `/usr/lib/merlion/clamav-limits`.",
+     .runbook = "guide/spam-filtering.md#size-limits"},
     {.code = PROBLEM_FILTER_CONTROLLER,
      .old_prefix = "the spam filter's controller",
      .advice = "Spam training is delayed for messages that users move into Junk. Check that the controller is running "

@@ -29,6 +29,8 @@
 #define PROBLEM_ACME_FAILED "acme-failed"
 #define PROBLEM_FILTER "filter-unreachable"
 #define PROBLEM_MILTER "milter-unreachable"
+#define PROBLEM_SCANNER "no-node-scans"
+#define PROBLEM_SCANNER_LIMIT "scanner-size-limit"
 #define PROBLEM_FILTER_CONTROLLER "filter-controller-unreachable"
 #define PROBLEM_BLOCKLIST "blocklist-unavailable"
 #define PROBLEM_OUTBOUND_LIMITED "outbound-rate-limited"

@@ -23,7 +23,7 @@ static const struct {
      "voter-missing out-of-service self-test-failing config-differs shared-address"},
     {"clock", "clock-skew clock-jump"},
     {"certificate", "certificate-self-signed certificate-validity acme-failed"},
-    {"filter", "filter-unreachable filter-controller-unreachable milter-unreachable"},
+    {"filter", "filter-unreachable filter-controller-unreachable milter-unreachable no-node-scans scanner-size-limit"},
     {"outbound",
      "resolver-unavailable smarthost-unavailable smarthost-login-refused outbound-blocked outbound-deferred "
      "outbound-rejected provider-blocks-node"},

@@ -50,12 +50,14 @@ void dependency_test(struct dependencies *d, enum test test)
 {
     bool is_silent;
     if (test == TEST_FILTER && d->config->filter_rspamd &&
-        checks_filters_answered_ms(d->services->checks, false, &is_silent) >= d->filter_asked_ms)
+        checks_filters_answered_ms(d->services->checks, FILTERS_RSPAMD, &is_silent) >= d->filter_asked_ms)
         d->filter_asked_ms = clock_steady_ms();
     if (test == TEST_RESOLVER)
         resolver_test(d);
     else if (test == TEST_FILTER || test == TEST_MILTER)
-        checks_filters_probe(d->services->checks, test == TEST_MILTER);
+        checks_filters_probe(d->services->checks, test == TEST_MILTER ? FILTERS_MILTERS : FILTERS_RSPAMD);
+    else if (test == TEST_SCANNER)
+        checks_filters_probe(d->services->checks, FILTERS_SCANNERS);
     else if (test == TEST_DIRECTORY && d->account)
         ldap_service_test(d->services->ldap, d->account);
 }
@@ -77,7 +79,8 @@ int64_t dependency_result(struct dependencies *d, enum test test, struct fault *
     switch (test) {
     case TEST_FILTER:
     case TEST_MILTER:
-        worked_ms = checks_filters_answered_ms(s->checks, test == TEST_MILTER, &is_silent);
+        worked_ms =
+            checks_filters_answered_ms(s->checks, test == TEST_MILTER ? FILTERS_MILTERS : FILTERS_RSPAMD, &is_silent);
         if (is_silent || (test == TEST_FILTER && worked_ms < d->filter_asked_ms &&
                           clock_steady_ms() - d->filter_asked_ms >= FILTER_ANSWER_MS))
             fault_add(fault, DUTIES_WRITE, "%s. Start or repair it, or correct [filter] in maild.conf",
@@ -85,6 +88,12 @@ int64_t dependency_result(struct dependencies *d, enum test test, struct fault *
                                           : "its spam filter does not respond");
         if (test == TEST_FILTER && checks_filter_misses_pattern(s->checks))
             fault_add(fault, DUTIES_WRITE, "its spam filter lets the test pattern GTUBE pass. Check its configuration");
+        break;
+    case TEST_SCANNER: /* the node that sends a delayed message, as from webmail, also scans it */
+        worked_ms = checks_filters_answered_ms(s->checks, FILTERS_SCANNERS, &is_silent);
+        if (is_silent)
+            fault_add(fault, DUTIES_WRITE | DUTIES_OUTBOUND,
+                      "a milter that counts as a virus scanner does not work; the log names it. Start or repair it");
         break;
     case TEST_RESOLVER:
         worked_ms = d->resolved_ms;

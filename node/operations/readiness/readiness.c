@@ -161,6 +161,11 @@ static void capacity_test(const struct readiness *r, const struct node_configs *
         drift_capacity_test(all, "[limits] write_wait_ms", fault);
 }
 
+static bool is_of_filters(enum test test)
+{
+    return test == TEST_FILTER || test == TEST_MILTER || test == TEST_SCANNER;
+}
+
 static unsigned filters_count(const struct config *c, enum test test)
 {
     return test == TEST_FILTER ? c->filter_rspamd != NULL : milters_count(c);
@@ -216,7 +221,7 @@ static int64_t result_read(struct readiness *r, const struct node_configs *all, 
         return trust_result(r, all, fault);
     if (is_of_self_test(test))
         return self_test_result(r->self_test, test, fault);
-    if (test == TEST_FILTER || test == TEST_MILTER) {
+    if (is_of_filters(test)) {
         const bool has_any =
             (test == TEST_FILTER ? r->host.config->filter_rspamd : r->host.config->filter_milter) != NULL;
         const int64_t passed_ms = has_any ? dependency_result(&r->dependencies, test, fault) : clock_steady_ms();
@@ -270,7 +275,7 @@ static void test_run(struct readiness *r, const struct node_configs *all, enum t
     struct node_configs configs = *all;
     configs.awaits_change &= !s->fault.duties; /* a change elsewhere does not excuse an older fault */
     int64_t passed_ms = result_read(r, &configs, test, &seen);
-    const bool needs_confirmation = (test == TEST_FILTER || test == TEST_MILTER) && !r->backoff.holds[test].active;
+    const bool needs_confirmation = is_of_filters(test) && !r->backoff.holds[test].active;
     fault_follow(s, &seen, needs_confirmation ? FILTER_CONFIRM_MS : 0, now);
     bool fails = seen.duties || s->fault.duties;
     bool passes = !fails && passed_ms >= (is_doubted ? s->doubted_ms : now);
@@ -376,6 +381,9 @@ static void problems_add(struct readiness *r, struct member_problems *out)
         if (r->tests[unreported[i]].fault.duties && (d == DUTIES || r->ejected_by[d] != &r->tests[unreported[i]].fault))
             member_problems_add(out, PROBLEM_SELF_TEST, "it fails a test of its own service: %s",
                                 r->tests[unreported[i]].fault.text);
+    if (r->tests[TEST_SCANNER].fault.duties && r->host.config->clients && !r->why_not[DUTY_WRITE][0])
+        member_problems_add(out, PROBLEM_SCANNER,
+                            "it defers mail for lack of a virus scanner, and no other node takes over");
     if (drift_has_lasted(buf_len(&r->differences) > 0, clock_steady_ms(), &r->differs_ms))
         member_problems_add(out, PROBLEM_CONFIG_DIFFERS,
                             "its maild.conf differs in keys that must be equal on all nodes: %.*s. Give all nodes "

@@ -11,6 +11,7 @@ enum test {
     TEST_RESOLVER = 4,
     TEST_MILTER = 6,
     TEST_FILTER = 8,
+    TEST_SCANNER = 9, /* it defers mail, which a node with a failed spam filter accepts */
     TEST_INODES = 10,
     TEST_CERTIFICATE_TRUST = 12,
     TEST_SNI = 13,

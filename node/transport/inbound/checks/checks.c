@@ -238,6 +238,10 @@ void checks_problem(const struct checks *c, struct member_problems *out)
                             !silent->gets_pattern    ? "a milter is not responding"
                             : silent->misses_pattern ? "the virus scanner lets the EICAR test file pass"
                                                      : "the virus scanner is not responding, or cannot scan");
+    if (clock_steady_ms() < c->unscanned_until_ms)
+        member_problems_add(out, PROBLEM_SCANNER_LIMIT,
+                            "the virus scanner does not scan a message of %u MB, which is deferred",
+                            (unsigned)(c->unscanned_bytes >> 20) + 1);
     if (dns_resolvers_are_down()) /* the queue's lookups count too */
         member_problems_add(out, PROBLEM_RESOLVER,
                             "no DNS resolver answers: check [queue] resolvers in maild.conf, or /etc/resolv.conf");
@@ -245,27 +249,30 @@ void checks_problem(const struct checks *c, struct member_problems *out)
         member_problems_add(out, PROBLEM_BLOCKLIST, "a DNS blocklist gives this node's resolver no valid response");
 }
 
-static unsigned breakers_get(struct checks *c, bool milters, struct breaker *out[MILTERS_MAX])
+static unsigned breakers_get(struct checks *c, enum filter_kind kind, struct breaker *out[MILTERS_MAX])
 {
-    unsigned n = milters ? c->milter_n : c->filter != NULL;
-    for (unsigned i = 0; i < n; i++)
-        out[i] = milters ? milter_breaker(c->milters[i]) : filter_breaker(c->filter);
+    unsigned n = 0;
+    if (kind == FILTERS_RSPAMD && c->filter)
+        out[n++] = filter_breaker(c->filter);
+    for (unsigned i = 0; kind != FILTERS_RSPAMD && i < c->milter_n; i++)
+        if (kind == FILTERS_MILTERS || scanner_is_required(c, i))
+            out[n++] = milter_breaker(c->milters[i]);
     return n;
 }
 
-void checks_filters_probe(struct checks *c, bool milters)
+void checks_filters_probe(struct checks *c, enum filter_kind kind)
 {
     struct breaker *all[MILTERS_MAX];
-    for (unsigned i = breakers_get(c, milters, all); i-- > 0;)
+    for (unsigned i = breakers_get(c, kind, all); i-- > 0;)
         all[i]->wants_probe = true;
 }
 
-int64_t checks_filters_answered_ms(struct checks *c, bool milters, bool *is_silent_r)
+int64_t checks_filters_answered_ms(struct checks *c, enum filter_kind kind, bool *is_silent_r)
 {
     struct breaker *all[MILTERS_MAX];
     int64_t oldest = 0;
     *is_silent_r = false;
-    for (unsigned i = 0, n = breakers_get(c, milters, all); i < n; i++) {
+    for (unsigned i = 0, n = breakers_get(c, kind, all); i < n; i++) {
         int64_t ms = all[i]->answered_ms;
         oldest = i == 0 || ms < oldest ? ms : oldest;
         *is_silent_r |= all[i]->silent;
@@ -285,7 +292,11 @@ static double silent_read(void *arg)
 bool checks_defer_all(struct checks *c)
 {
     static const char outsider[] = "203.0.113.1"; /* RFC 5737 */
-    return c && silent_read(c) > 0 && setting_filter_defers(c->services) && checks_wanted(c->services, outsider);
+    bool lacks_scanner;
+    if (!c || silent_read(c) == 0)
+        return false;
+    checks_filters_answered_ms(c, FILTERS_SCANNERS, &lacks_scanner);
+    return (lacks_scanner || setting_filter_defers(c->services)) && checks_wanted(c->services, outsider);
 }
 
 static void metrics_open(struct checks *c, struct metrics *m)

@@ -90,10 +90,13 @@ int checks_milters_check(const char *milters);
 struct member_problems;
 /* Adds the most serious problem, if there is one, for mailctl status. Any thread. */
 void checks_problem(const struct checks *c, struct member_problems *out);
-/* About the spam filter, or else all milters. Any thread. The first asks whether they answer. The second returns the steady time
- * at which the slowest last did, or 0 if there is none. */
-void checks_filters_probe(struct checks *c, bool milters);
-int64_t checks_filters_answered_ms(struct checks *c, bool milters, bool *is_silent_r);
+enum filter_kind { FILTERS_RSPAMD, FILTERS_MILTERS, FILTERS_SCANNERS /* the milters that mail waits for */ };
+/* Any thread. The first asks whether these filters answer. The second returns the steady time at which the slowest last did, or 0
+ * if there is none. */
+void checks_filters_probe(struct checks *c, enum filter_kind kind);
+int64_t checks_filters_answered_ms(struct checks *c, enum filter_kind kind, bool *is_silent_r);
+/* Does filter.spam_milters name the milter, which is written with or without "inet:"? Any thread. */
+bool checks_is_spam_milter(struct store_view *v, struct slice milter);
 /* Applies filter.test; call it every few seconds. Returns a new object {code: text} with this node's notices. Any thread. */
 struct json_t *checks_filter_tests_update(struct checks *c);
 /* Does the spam filter let its test pattern pass? A virus scanner that does so counts as silent. Any thread. */
@@ -123,6 +126,6 @@ unsigned checks_stop_after(struct services *s);
 /* Upper limits and validators for protocol/admin/settings.def. The validators do not use the view. */
 enum { CHECK_STOP_MAX = 1000, CHECK_GREYLIST_MAX_S = 3600, CHECK_TRAFFIC_MAX = 1000000 };
 setting_validator networks_setting_check, gateways_setting_check, except_setting_check, lists_setting_check,
-    filter_test_setting_check;
+    filter_test_setting_check, spam_milters_setting_check;
 
 #endif

@@ -1,4 +1,4 @@
-/* Chooses the filters that get a test pattern (filter.test), and reports on them. Any thread. */
+/* Chooses the filters that get a test pattern (filter.test) or that are spam filters (filter.spam_milters), and reports on them. Any thread. */
 #include "node/transport/inbound/checks/internal.h"
 
 #include "base/clock.h"
@@ -8,20 +8,34 @@
 #include <jansson.h>
 
 /* What merlion-setup installs. It leaves an existing configuration of rspamd alone, and does not write this file then. */
-#define INSTALLED_SCANNER "127.0.0.1:7359"
 #define INSTALLED_RSPAMD "127.0.0.1:11333"
 #define RSPAMD_FILE "/etc/rspamd/local.d/redis.conf"
 #define RSPAMD_MARK "# Written by merlion-setup."
 
 enum { FILTER_TEST_FORMAT = 7, SIGNATURES_DAYS_MAX = 7, DAY_S = 24 * 3600, CVD_HEADER_SIZE = 512, CVD_FIELDS = 9 };
 
-static bool has_word(struct slice list, const char *wanted)
+static struct slice address_of(struct slice milter)
+{
+    return slice_istarts(milter, SLICE_LITERAL("inet:")) ? slice_from(milter, 5) : milter;
+}
+
+static bool has_filter(struct slice list, struct slice wanted)
 {
     struct slice word;
     while (setting_word_next(&list, &word))
-        if (slice_eq(slice_istarts(word, SLICE_LITERAL("inet:")) ? slice_from(word, 5) : word, slice_str(wanted)))
+        if (slice_eq(address_of(word), address_of(wanted)))
             return true;
     return false;
+}
+
+static bool has_word(struct slice list, const char *wanted)
+{
+    return has_filter(list, slice_str(wanted));
+}
+
+bool checks_is_spam_milter(struct store_view *v, struct slice milter)
+{
+    return has_filter(setting_value(v, SETTING_FILTER_SPAM_MILTERS), milter);
 }
 
 static bool is_at(const struct breaker *b, const char *address)
@@ -84,6 +98,10 @@ json_t *checks_filter_tests_update(struct checks *c)
         b->gets_pattern = has_word(chosen, b->address) || (tests_installed && is_at(b, INSTALLED_SCANNER));
         if (b->gets_pattern && is_at(b, INSTALLED_SCANNER))
             signatures_report(notices);
+        if ((b->gets_pattern || is_at(b, INSTALLED_SCANNER)) && checks_is_spam_milter(v, slice_str(b->address)))
+            json_object_set_new(notices, "virus-scanner-optional",
+                                json_string("filter.spam_milters names its virus scanner, so mail passes unscanned "
+                                            "while that is down. Remove it from the setting once it works"));
     }
     if (c->filter)
         filter_breaker(c->filter)->gets_pattern =
@@ -120,4 +138,14 @@ int filter_test_setting_check(struct store_view *v, const char *name, struct sli
                            name);
     }
     return setting_format_check(v, name, FILTER_TEST_FORMAT, e);
+}
+
+int spam_milters_setting_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
+{
+    char *text = mem_strndup(value);
+    const bool is_valid = checks_milters_check(text) == 0;
+    mem_free(text);
+    return is_valid ? 0
+                    : err_set(e, ERR_INVALID,
+                              "%s: expected up to 8 milters as in maild.conf, such as inet:127.0.0.1:7358", name);
 }

@@ -115,6 +115,8 @@ struct checks {
     struct teacher *teacher; /* the same */
     struct milter *milters[MILTERS_MAX];
     unsigned milter_n;
+    _Atomic uint64_t unscanned_bytes;   /* the size at which a scanner last failed the size test (scanners.c), */
+    _Atomic int64_t unscanned_until_ms; /* and for how long that is reported; steady */
     struct offender offenders[OFFENDERS_MAX];
     uv_timer_t tick;
     struct list runs;
@@ -193,6 +195,16 @@ void milters_cut(struct checks *c);
 void milters_close(struct checks *c);
 const char *milters_word(const struct run *r); /* for the log and summary: what they want; "": there are none */
 void milters_refusal(const struct run *r, char out[CHECK_TEXT_MAX]);
+void milters_raise(struct run *r, enum check_verdict wants, const char *words); /* unless the verdict is that strict */
+void milters_continue(struct run *r, bool silent); /* with the next milter; silent: the last one had no answer */
+
+/* scanners.c */
+bool scanners_are_required(struct services *s);                    /* the upgrade is finalized; any thread */
+bool scanner_is_required(const struct checks *c, unsigned milter); /* mail waits for this one; any thread */
+bool scanner_misses_structure(struct slice header);                /* a MIME field does not fit into a milter packet */
+/* After the last milter has let the message pass. True: the test is under way, and milters_continue follows. */
+bool scanner_size_test_begin(struct run *r);
+#define INSTALLED_SCANNER "127.0.0.1:7359" /* by merlion-setup */
 
 /* lists.c */
 bool lists_are_silent(const struct checks *c);              /* one of them; any thread */

@@ -114,24 +114,58 @@ static bool changes_take(struct run *r)
     return true;
 }
 
+void milters_raise(struct run *r, enum check_verdict wants, const char *words)
+{
+    if (wants <= r->milters)
+        return;
+    r->milters = wants;
+    snprintf(r->milter_words, sizeof r->milter_words, "%s", words);
+}
+
+void milters_continue(struct run *r, bool silent)
+{
+    if (silent &&
+        (scanner_is_required(r->all, r->milter_at - 1) || (!r->check->user && setting_filter_defers(r->all->services))))
+        milters_raise(r, CHECK_DEFER, "");
+    r->milter_silent = r->milter_silent || silent;
+    ask_next(r);
+}
+
+/* With AlertExceedsMax, ClamAV reports a limit like a virus. A busy scanner may be faster next time. Until the upgrade is
+ * finalized, the limits that deploy/clamav-limits has set refuse nothing. */
+static enum check_verdict limit_verdict(struct run *r, const char *limit)
+{
+    struct milter_call *m = &r->milter;
+    char name[32];
+    snprintf(name, sizeof name, "%s", limit);
+    snprintf(m->words, sizeof m->words,
+             "the attachments exceed the virus scanner's limit for unpacking (%s). Send fewer or smaller files", name);
+    if (!scanners_are_required(r->all->services) &&
+        strcmp(milter_breaker(r->all->milters[r->milter_at - 1])->address, INSTALLED_SCANNER) == 0)
+        return r->check->user ? CHECK_TAKE : CHECK_JUNK;
+    return strcmp(name, "MaxScanTime") == 0 ? CHECK_DEFER : CHECK_REFUSE;
+}
+
 static void answered(struct milter_call *m)
 {
+    static const char exceeded[] = "Heuristics.Limits.Exceeded.";
     struct run *r = container_of(m, struct run, milter);
     bool silent = m->status != 0;
     enum check_verdict wants = silent ? CHECK_TAKE : advice_verdict(m->advice);
+    const char *limit = wants == CHECK_REFUSE ? strstr(m->words, exceeded) : NULL;
+    if (limit)
+        wants = limit_verdict(r, limit + strlen(exceeded));
     if (!changes_take(r) && wants < CHECK_DEFER) {
         wants = CHECK_DEFER;
         snprintf(m->words, sizeof m->words, "Insufficient memory for the modified message");
     }
-    if (silent && !r->check->user && setting_filter_defers(r->all->services))
-        wants = CHECK_DEFER;
-    r->milter_silent = r->milter_silent || silent;
-    r->milter_objects |= wants == CHECK_REFUSE || (wants == CHECK_JUNK && !m->unreplaced);
-    if (wants > r->milters) {
-        r->milters = wants;
-        memcpy(r->milter_words, m->words, sizeof r->milter_words);
-    }
-    ask_next(r);
+    r->milter_objects |= !limit && (wants == CHECK_REFUSE || (wants == CHECK_JUNK && !m->unreplaced));
+    milters_raise(r, wants, m->words);
+    if (wants < CHECK_DEFER && scanner_misses_structure(r->check->header) &&
+        scanner_is_required(r->all, r->milter_at - 1))
+        milters_raise(r, CHECK_REFUSE, "a MIME header field is too long for the virus scanner");
+    if (silent || r->milters >= CHECK_DEFER || !scanner_size_test_begin(r))
+        milters_continue(r, silent);
 }
 
 static void ask_next(struct run *r)
@@ -178,7 +212,7 @@ const char *milters_word(const struct run *r)
 void milters_refusal(const struct run *r, char out[CHECK_TEXT_MAX])
 {
     bool refused = r->milters == CHECK_REFUSE;
-    if (r->milter_silent && !refused)
+    if (r->milter_silent && !refused && !r->milter_words[0])
         snprintf(out, CHECK_TEXT_MAX, "Mail filter unavailable, try again later");
     else
         snprintf(out, CHECK_TEXT_MAX, "%s%s%s",

@@ -238,7 +238,7 @@ static bool piece_ready(struct milter_call *c)
 
 static int64_t patience_ms(const struct milter_call *c)
 {
-    return c->stage == MILTER_END && !c->probe ? MILTER_END_MS : MILTER_MS;
+    return c->stage == MILTER_END && !c->probe ? MILTER_END_MS + (int64_t)(c->mail.body_n >> 20) * 1000 : MILTER_MS;
 }
 
 static void tell(struct milter_call *c)
@@ -448,29 +448,32 @@ static void probed(struct milter_call *c)
 }
 
 /* From an address of documentation, as a milter may trust those that are near, and look at nothing then. */
-static void probe(struct milter *m)
+struct filter_mail milter_probe_mail(void)
 {
     static const struct slice recipient = {(const uint8_t *)"postmaster@mail.invalid", 23};
-    static const char eicar[] = "WDVPIVAlQEFQWzRcUFpYNTQoUF4pN0NDKTd9JEVJQ0FSLVNUQU5EQVJELUFOVElWSVJVUy1URVNU\r\n"
-                                "LUZJTEUhJEgrSCo=\r\n",
+    return (struct filter_mail){.client = "192.0.2.1",
+                                .client_name = "",
+                                .helo = "mail.invalid",
+                                .sender = "postmaster@mail.invalid",
+                                .id = "probe",
+                                .recipients = &recipient,
+                                .recipient_n = 1};
+}
+
+static void probe(struct milter *m)
+{
+    static const char eicar[] = MILTER_EICAR_BASE64,
                       plain[] = "This is a probe, sent because the filter did not respond to an earlier message.\r\n";
     const bool has_pattern = m->breaker.gets_pattern;
     m->probing = true;
     m->breaker.wants_probe = false;
     m->probed_ms = clock_steady_ms();
     buf_clear(&m->probe_header);
-    buf_append_str(&m->probe_header, "From: <postmaster@mail.invalid>\r\nTo: <postmaster@mail.invalid>\r\n"
-                                     "Subject: Does this filter work?\r\n");
+    buf_append_str(&m->probe_header, MILTER_PROBE_HEADER);
     buf_append_str(&m->probe_header, has_pattern ? "MIME-Version: 1.0\r\nContent-Type: application/octet-stream\r\n"
                                                    "Content-Transfer-Encoding: base64\r\n\r\n"
                                                  : "\r\n");
-    m->probe = (struct milter_call){.mail = {.client = "192.0.2.1",
-                                             .client_name = "",
-                                             .helo = "mail.invalid",
-                                             .sender = "postmaster@mail.invalid",
-                                             .id = "probe",
-                                             .recipients = &recipient,
-                                             .recipient_n = 1},
+    m->probe = (struct milter_call){.mail = milter_probe_mail(),
                                     .host = "mail.invalid",
                                     .header = &m->probe_header,
                                     .piece = bytes_copy(slice_str(has_pattern ? eicar : plain)),
@@ -515,9 +518,9 @@ struct milter *milter_new(struct loop *loop, const char *address)
     struct milter *m = mem_zalloc(sizeof *m);
     m->loop = loop;
     m->address = mem_strdup(address);
-    m->breaker = (struct breaker){
-        .address = m->address,
-        .hint = "mail is accepted unfiltered or deferred; see: mailctl settings get filter.on_failure"};
+    m->breaker =
+        (struct breaker){.address = m->address,
+                         .hint = "mail is deferred, unless filter.spam_milters names this milter; see: mailctl status"};
     list_init(&m->calls);
     uv_timer_init(&loop->uv, &m->tick);
     m->tick.data = m;

@@ -4,8 +4,8 @@
  *   negotiation ─► CONNECT ─► HELO ─► MAIL ─► RCPT … ─► DATA ─► header fields ─► body ─► end ─► changes, and what it decides
  *                     └──────────── it may decide at any of them, or skip the rest of one ───────┘
  *
- * It has MILTER_MS for each answer, MILTER_END_MS for the last one, and more while it says that it is at work. When one is late, it is
- * shown a message of ours that nobody can mind: who fails again and again, with that one, too, is silent (breaker.h), and is so until it
+ * It has MILTER_MS for each answer, MILTER_END_MS and a second for each MiB for the last one, and more while it says that it is at work.
+ * When one is late, it is shown a message of ours that nobody can mind: who fails again and again, with that one, too, is silent (breaker.h), and is so until it
  * has an answer to it. On a loop of somebody else's; every call and event is on
  * that thread.
  *
@@ -22,6 +22,13 @@
 #include "node/transport/inbound/filter/request.h"
 
 enum { MILTER_MS = 10000, MILTER_END_MS = 60000, MILTER_MOST_MS = 300000, MILTER_CHANGES_MAX = 64 };
+
+/* Parts of the messages with which milters are tested. */
+#define MILTER_PROBE_HEADER                                                                                            \
+    "From: <postmaster@mail.invalid>\r\nTo: <postmaster@mail.invalid>\r\nSubject: Does this filter work?\r\n"
+#define MILTER_EICAR_BASE64                                                                                            \
+    "WDVPIVAlQEFQWzRcUFpYNTQoUF4pN0NDKTd9JEVJQ0FSLVNUQU5EQVJELUFOVElWSVJVUy1URVNU\r\nLUZJTEUhJEgrSCo=\r\n"
+struct filter_mail milter_probe_mail(void);
 
 struct milter;
 struct stream;
