@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "node/identity/directory/credential.h"
 #include "node/transport/inbound/checks/checks.h"
+#include "node/transport/outbound/forward.h"
 #include "node/transport/outbound/from_domain.h"
 #include "node/pairing/routes.h"
 #include "node/transport/relay/paired.h"
@@ -144,6 +145,16 @@ static bool backend_sender_allowed(struct backend *b, uint64_t account, struct s
 static bool backend_sender_owned(struct backend *b, uint64_t account, struct slice address)
 {
     return is_sender(b, account, address, true);
+}
+
+static bool backend_author_hosted(struct backend *b, struct slice address, struct slice own)
+{
+    struct store_view *v;
+    if (store_view_open(worker_of(b)->services->store, &v))
+        return true;
+    bool is_hosted = forward_author_is_hosted(v, address, own);
+    store_view_close(&v);
+    return is_hosted;
 }
 
 /* The probe's inbound mail skips the filters, but must fail while they make the node defer all other inbound mail. */
@@ -368,6 +379,7 @@ static const struct backend_delivery_ops delivery_ops = {
     .screen = backend_screen,
     .sender_allowed = backend_sender_allowed,
     .sender_owned = backend_sender_owned,
+    .author_hosted = backend_author_hosted,
     .journaled = backend_journaled,
     .journal_domain = backend_journal_domain,
     .cluster = backend_cluster,

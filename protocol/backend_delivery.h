@@ -106,6 +106,7 @@ struct delivery_envelope {
     const char *host;
     struct slice client, user; /* the client's IP address; the authenticated submitter, if any */
     bool junk;
+    bool forged;          /* as in struct backend_check */
     bool sender_verified; /* by a login, relay.networks, SPF or DKIM */
     bool trusted;         /* From may be forged, and only a trust entry has let the message in */
     bool relayed;         /* from a client in relay.networks: what goes to the queue is signed */
@@ -191,6 +192,8 @@ struct backend_delivery_ops {
     bool (*sender_allowed)(struct backend *b, uint64_t account, struct slice address);
     /* Is the address the account's, or lent to it? queue.sender may allow more. Immediate. NULL: none is. */
     bool (*sender_owned)(struct backend *b, uint64_t account, struct slice address);
+    /* Is the address in a local or paired domain, or could mail from `own` pass DMARC in its name? Immediate. */
+    bool (*author_hosted)(struct backend *b, struct slice address, struct slice own);
     /* Is what this account sends as that address copied for the journal? Immediate. NULL: nothing is. */
     bool (*journaled)(struct backend *b, uint64_t account, struct slice sender);
     /* The domain for From of a journal report about mail of that local address. Immediate. NULL: the host name. */

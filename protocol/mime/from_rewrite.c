@@ -4,6 +4,8 @@
 #include "protocol/mime/compose.h"
 #include "protocol/mime/text.h"
 
+#include <utf8proc.h>
+
 enum { AUTHOR_MAX = 2000, AUTHOR_NAME_MAX = 60 }; /* bytes */
 
 /* X-SES- fields are instructions to Amazon's relay. A bare CR could hide a second From. */
@@ -30,31 +32,63 @@ static bool name_take(void *arg, const struct mime_address *a)
     return false;
 }
 
-static void from_write(struct slice author, struct slice address, struct buf *out)
+static bool is_name_character(utf8proc_int32_t code)
+{
+    const utf8proc_property_t *p = utf8proc_get_property(code);
+    return (p->category >= UTF8PROC_CATEGORY_LU && p->category <= UTF8PROC_CATEGORY_ND && !p->ignorable) ||
+           code == '.' || code == ',' || code == '\'' || code == '-';
+}
+
+/* Writes only the words of a name. Padding could push the sender out of view, and other characters could reverse the text or
+ * look like an address. */
+static void words_write(struct slice name, struct buf *out)
+{
+    utf8proc_int32_t code = 0;
+    bool has_gap = false;
+    for (utf8proc_ssize_t n; (n = utf8proc_iterate(name.p, (utf8proc_ssize_t)name.n, &code)) > 0;
+         name = slice_from(name, (size_t)n)) {
+        const bool is_kept = is_name_character(code);
+        if (is_kept && buf_len(out) + has_gap + (size_t)n > AUTHOR_NAME_MAX)
+            return;
+        if (is_kept) {
+            buf_append_str(out, has_gap ? " " : "");
+            buf_append(out, name.p, (size_t)n);
+        }
+        has_gap = !is_kept && buf_len(out) > 0;
+    }
+}
+
+static void from_write(struct slice author, struct slice address, enum from_rewrite style, struct buf *out)
 {
     struct buf name = {0}, shown = {0};
     mime_address_each_repaired(author, name_take, &name);
-    mime_line_write(buf_slice(&name), AUTHOR_NAME_MAX, &shown);
-    buf_append_str(&shown, " (forwarded)");
+    if (style == FROM_VIA) {
+        words_write(buf_slice(&name), &shown);
+        buf_printf(&shown, " via %.*s", (int)address.n, (const char *)address.p);
+    } else {
+        mime_line_write(buf_slice(&name), AUTHOR_NAME_MAX, &shown);
+        buf_append_str(&shown, " (forwarded)");
+    }
     mime_mailbox_field_write(SLICE_LITERAL("From"), buf_slice(&shown), address, out);
     buf_close(&name);
     buf_close(&shown);
 }
 
-void header_from_rewrite(struct slice header, struct slice address, struct buf *out)
+void header_from_rewrite(struct slice header, struct slice address, enum from_rewrite style, struct buf *out)
 {
     struct header_field f;
     struct buf author = {0};
     bool has_reply_to = false;
-    for (size_t at = 0; header_next(header, &at, &f);) {
-        if (slice_ieq(f.name, SLICE_LITERAL("From")) && buf_len(&author) == 0)
+    for (size_t at = 0; buf_len(&author) == 0 && header_next(header, &at, &f);)
+        if (slice_ieq(f.name, SLICE_LITERAL("From")))
             header_unfold(slice_first(f.value, AUTHOR_MAX), &author);
+    from_write(buf_slice(&author), address, style, out); /* first, because readers stop early in a long header */
+    for (size_t at = 0; header_next(header, &at, &f);) {
         if (is_dropped(&f))
             continue;
         has_reply_to |= slice_ieq(f.name, SLICE_LITERAL("Reply-To"));
         mime_lines_write(f.line, out);
     }
-    from_write(buf_slice(&author), address, out);
     if (buf_len(&author) > 0)
         mime_raw_field_write(SLICE_LITERAL("X-Original-From"), buf_slice(&author), out);
     if (buf_len(&author) > 0 && !has_reply_to)

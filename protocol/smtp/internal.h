@@ -117,7 +117,8 @@ struct smtp_transaction {
 struct smtp_behalf {
     char address[SMTP_ADDRESS_MAX + 1]; /* the user's login address; "": From is the user's own */
     bool resent;                        /* the header's Resent-From has that address */
-    bool local; /* a recipient is a local user or alias: the author is checked, and Sender is ours */
+    bool rewritten;                     /* the author may be a colleague: From gets that address instead */
+    bool local; /* otherwise, a recipient is a local user or alias: the author is checked, and Sender is ours */
 };
 
 /* The message's way from the client to the backend (passage.c). */
@@ -130,6 +131,7 @@ struct smtp_passage {
     bool known;                    /* the header's end was found before the message's */
     bool completed;                /* complete_from, as it was when our lines were made */
     bool on_behalf;                /* smtp_is_on_behalf, at the same time */
+    bool rewritten;                /* behalf.rewritten, at the same time */
     unsigned completed_n;          /* octets of `begun` that a submission lacked, when it is checked */
     struct buf header; /* of mail to be checked, as it came; of a submission: its authors are judged at the end, */
     struct buf begun;  /* and a receipt has what it became, behind our lines */

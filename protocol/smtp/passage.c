@@ -231,6 +231,7 @@ static void authors_note(struct smtp *m, struct slice header)
     (void)smtp_author_check(m, header, address);
     m->passage.completed = m->complete_from;
     m->passage.on_behalf = smtp_is_on_behalf(m);
+    m->passage.rewritten = m->behalf.rewritten;
     buf_append_slice(&m->passage.header, header);
 }
 
@@ -275,7 +276,8 @@ struct slice smtp_passage_header(const struct smtp *m)
 
 bool smtp_passage_is_stale(const struct smtp *m)
 {
-    return m->passage.in && (m->passage.completed != m->complete_from || m->passage.on_behalf != smtp_is_on_behalf(m));
+    return m->passage.in && (m->passage.completed != m->complete_from || m->passage.on_behalf != smtp_is_on_behalf(m) ||
+                             m->passage.rewritten != m->behalf.rewritten);
 }
 
 struct body_in *smtp_passage_take(struct smtp *m)

@@ -1,7 +1,8 @@
 /* Who may send as whom: a submission's MAIL FROM, and its From and Sender fields (RFC 6409 6.1, 8.1).
  *
  * From may name another author if Sender (RFC 5322 3.6.2) or Resent-From (3.6.6) names the user. Such a message is sent "on behalf" of
- * its author: submission.c completes its header, and the author is checked for local recipients. */
+ * its author. If the author may be a colleague, submission.c rewrites From to name the user. Otherwise it only completes the header, and
+ * the author is checked for local recipients. */
 #include "protocol/smtp/internal.h"
 
 #include "protocol/backend_paired.h"
@@ -242,9 +243,35 @@ static bool has_local_recipient(const struct smtp *m)
     return false;
 }
 
+struct hosted_search {
+    struct smtp *session;
+    bool found;
+};
+
+static void hosted_look(void *arg, const char *address, bool is_valid)
+{
+    struct hosted_search *s = arg;
+    const struct smtp *m = s->session;
+    struct backend *b = m->session.backend;
+
+    s->found = s->found || !is_valid || b->delivery->author_hosted(b, slice_str(address), slice_str(m->tx.sender)) ||
+               b->delivery->author_hosted(b, slice_str(address), slice_str(m->session.user));
+}
+
+/* Could a reader take these fields for a colleague's? The cluster's SPF record would then vouch for the message. */
+static bool may_name_colleague(struct slice header, const char *name, const struct authors *as)
+{
+    struct hosted_search s = {.session = as->lookups->session,
+                              .found = as->unclear || as->bare || as->lookups->exceeded};
+
+    if (as->foreign && !s.found)
+        smtp_header_address_each(header, name, hosted_look, &s);
+    return s.found;
+}
+
 /* The login address names the user. The address in the header may be an alias or a mailbox that many users share.
  * Without a login, that address is all there is. */
-static void behalf_set(struct smtp *m, const struct authors *user, bool resent)
+static void behalf_set(struct smtp *m, const struct authors *user, bool resent, bool rewritten)
 {
     struct smtp_behalf *b = &m->behalf;
 
@@ -254,7 +281,8 @@ static void behalf_set(struct smtp *m, const struct authors *user, bool resent)
     else
         memcpy(b->address, m->session.user, sizeof(m->session.user));
     b->resent = resent && slice_ieq(slice_str(user->path.address), slice_str(b->address));
-    b->local = has_local_recipient(m);
+    b->rewritten = rewritten;
+    b->local = !rewritten && has_local_recipient(m);
     if (b->local && !m->passage.in && m->session.backend->delivery->check)
         m->passage.checked = true;
 }
@@ -267,7 +295,9 @@ static void resent_judge(struct smtp *m, struct slice header, const struct autho
 
     m->owns_from = are_owned(&from);
     if (!(from.n > 0 && are_own(&from) && are_own(&sender)) && !anybody_allowed(m))
-        behalf_set(m, user, true);
+        behalf_set(m, user, true,
+                   from.n == 0 || may_name_colleague(header, "From", &from) ||
+                       may_name_colleague(header, "Sender", &sender));
 }
 
 /* For From and Sender, or Resent-From and Resent-Sender. */
@@ -303,7 +333,7 @@ enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char ad
         from = authors_read(&lookups, header, "From", true);
         sender = authors_read(&lookups, header, "Sender", true);
         if (from.foreign && names_user(&sender))
-            behalf_set(m, &sender, false);
+            behalf_set(m, &sender, false, may_name_colleague(header, "From", &from));
     }
     m->complete_from = from.n == 0;
     if (m->complete_from) /* with the envelope sender, or else the login's address */
@@ -313,6 +343,8 @@ enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char ad
     enum smtp_author result = pair_judge(m, &from, &sender, address_r);
     if (resent && result == SMTP_AUTHOR_OK)
         resent_judge(m, header, &from);
+    if (m->behalf.rewritten)
+        m->owns_from = !smtp_is_relayed(m);
     return result;
 }
 

@@ -63,6 +63,7 @@ void smtp_sieve_begin(struct smtp *m, bool junk)
         .client = slice_str(m->session.peer.address),
         .user = slice_str(smtp_submits(m) ? m->session.user : NULL),
         .junk = junk,
+        .forged = checked && m->check.forged,
         .sender_verified = smtp_submits(m) || (checked && m->check.sender_authenticated) ||
                            (m->tx.params.origin.kind != SMTP_ORIGIN_UNKNOWN && smtp_link_vouches(m)),
         .is_redirect = m->tx.params.origin.kind == SMTP_ORIGIN_REDIRECT,

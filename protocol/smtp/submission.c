@@ -3,6 +3,7 @@
 #include "protocol/smtp/internal.h"
 
 #include "protocol/mime/address.h"
+#include "protocol/mime/from_rewrite.h"
 #include "protocol/mime/idn.h"
 #include "protocol/mime/loose_name.h"
 #include "protocol/mime/quote.h"
@@ -87,7 +88,7 @@ void smtp_submission_complete(struct smtp *m, struct slice message, struct buf *
 {
     int64_t now = smtp_now_ms(m);
 
-    if (smtp_is_on_behalf(m))
+    if (smtp_is_on_behalf(m) && !m->behalf.rewritten)
         behalf_write(&m->behalf, now, out);
     if (m->complete_from)
         from_write(m, message, out);
@@ -158,9 +159,13 @@ size_t smtp_submission_header(const struct smtp *m, struct slice message, struct
 {
     struct slice header = slice_first(message, header_length(message));
     struct header_field field;
-    struct buf ascii = {0};
+    struct buf ascii = {0}, rewritten = {0};
     size_t done = 0, at = 0, length = header.n;
 
+    if (m->behalf.rewritten) {
+        header_from_rewrite(header, slice_str(m->behalf.address), FROM_VIA, &rewritten);
+        header = buf_slice(&rewritten);
+    }
     /* U-labels alone must not make the message bounce at a host without SMTPUTF8. */
     if (m->tx.params.utf8 && m->tx.foreign_n > 0 && idn_header_write(header, &ascii))
         header = buf_slice(&ascii);
@@ -172,5 +177,6 @@ size_t smtp_submission_header(const struct smtp *m, struct slice message, struct
     }
     buf_append_slice(out, slice_from(header, done));
     buf_close(&ascii);
+    buf_close(&rewritten);
     return length;
 }

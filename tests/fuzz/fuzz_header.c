@@ -88,7 +88,8 @@ static void rewrites_try(struct slice header)
     ENSURE(header_length(buf_slice(&folded)) == buf_len(&folded));
     if (idn_header_write(header, &ascii))
         ENSURE(idn_is_ascii(buf_slice(&ascii)) && fuzz_fields_count(buf_slice(&ascii), "From") == authors);
-    header_from_rewrite(header, SLICE_LITERAL("relay@example.org"), &forwarded);
+    header_from_rewrite(header, SLICE_LITERAL("relay@example.org"), header.n % 2 ? FROM_VIA : FROM_FORWARDED,
+                        &forwarded);
     ENSURE(fuzz_fields_count(buf_slice(&forwarded), "From") == 1);
     ENSURE(header_length(buf_slice(&forwarded)) == buf_len(&forwarded));
 

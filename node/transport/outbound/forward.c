@@ -56,6 +56,15 @@ bool forward_sender_is_local(struct store_view *v, struct slice sender)
     return srs_domain_is_local(v, domain_part(sender));
 }
 
+bool forward_author_is_hosted(struct store_view *v, struct slice address, struct slice own)
+{
+    char text[ADDRESS_TEXT_MAX], own_text[ADDRESS_TEXT_MAX];
+    struct slice domain = canonical_domain_of(address, text);
+    while (domain.n > 0 && domain.p[domain.n - 1] == '.')
+        domain.n--;
+    return domain_owner(v, domain).n > 0 || domains_align(domain, canonical_domain_of(own, own_text));
+}
+
 /* With its secret in the open: buf_wipe it. False: there is none, or it does not open now. */
 static bool setting_open(struct replication *r, struct store_view *v, struct srs_setting *s_r)
 {

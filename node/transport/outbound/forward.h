@@ -33,6 +33,8 @@ bool forward_sender_on_behalf(struct store_view *v, const struct forward *f, uin
                               char out[SRS_ADDRESS_MAX]);
 /* Is the address in a local domain? */
 bool forward_sender_is_local(struct store_view *v, struct slice sender);
+/* Is the address in or below a local or paired domain, or could an SPF pass for the address `own` authenticate it? */
+bool forward_author_is_hosted(struct store_view *v, struct slice address, struct slice own);
 /* Does that address lead back to a sender? */
 enum srs forward_back(struct replication *r, struct store_view *v, struct slice address, char out[SRS_ADDRESS_MAX]);
 

@@ -113,7 +113,9 @@ def signed_lies(a):
         return b"DKIM-Signature:" in sink.by_name[name][0].data
     own = [f"MAIL FROM:<{user}>", "RCPT TO:<x@sink.example>"]
     check(is_signed(Submit(node, user), "true", own, f"From: {user}\r\n"), "this try shows nothing: true mail is not signed either")
-    check(not is_signed(Submit(node, user), "resent", own, f"Resent-From: {user}\r\nFrom: {boss}\r\n"), "a user's lie is signed")
+    check(not is_signed(Submit(node, user), "resent", own, f"Resent-From: {user}\r\nFrom: boss@far.example\r\n"), "a user's lie is signed")
+    is_signed(Submit(node, user), "colleague", own, f"Resent-From: {user}\r\nFrom: {boss}\r\n")
+    check(f"\nFrom: {boss}".encode() not in sink.by_name["colleague"][0].data, "a user writes as a colleague")
     check(not is_signed(Smtp(node), "strange", ["MAIL FROM:<x@far.example>", "RCPT TO:<out@example.sg>"], f"From: {boss}\r\n"),
           "a stranger's lie is signed")
 

@@ -100,7 +100,7 @@ def submitted(node):
     submit(node, message("Any, both", f"{BOB}, {CAROL}"))
     submit(node, message("Any, resent", CAROL, f"Resent-From: {BOB}\r\n"))
     submit(node, b"Subject: Any, no From\r\n\r\nText.\r\n", sender=CAROL)
-    expect(node, {"Own": LOCAL, "No From": LOCAL, "Resent": FAIL, "On behalf": UNVERIFIED, "Any, own": LOCAL, "Any, other": None,
+    expect(node, {"Own": LOCAL, "No From": LOCAL, "Resent": FAIL, "On behalf": LOCAL, "Any, own": LOCAL, "Any, other": None,
                   "Any, both": None, "Any, resent": None, "Any, no From": None, "By JMAP": LOCAL})
 
 

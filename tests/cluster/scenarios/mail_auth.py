@@ -1,6 +1,8 @@
 """What goes out is signed: by every node, over a change of keys and a killed node, and other implementations agree."""
 import collections
 import functools
+import email
+import email.policy
 import json
 from concurrent.futures import ThreadPoolExecutor
 
@@ -177,7 +179,10 @@ def run(t):
         s.send(user, [TO], message(field, f"boss@{DOMAIN}", TO, head=f"{field}: <{user}>\r\n"))
         s.quit()
         wait_for(lambda: field in sink.by_name, 60, f"mail with the user in {field} does not arrive")
-        check(not selectors(sink.by_name[field][0].data), f"signed for another author, with the user in {field}")
+        data = sink.by_name[field][0].data
+        authors = email.message_from_bytes(data, policy=email.policy.default).get_all("From")
+        check([str(author) for author in authors] == [f'"boss via {user}" <{user}>'], f"with the user in {field}, From is {authors}")
+        all_good([data], names(old))
     first.ctl("domain", "sign", DOMAIN, "--rotate")
     both = records()
     check(len(names(both)) == 4 and names(old) < names(both), f"after a rotation: {names(both)}")

@@ -154,7 +154,7 @@ def forged_senders(r):
         boss, resent = f"boss@{letter}", f"Resent-From: {forger}\r\nResent-Date: Mon, 23 Nov 2026 10:00:00 +0800\r\n"
         r.send(f"forged-envelope-{letter}", boss, victim, "553 5.7.1", login=forger)
         r.send(f"forged-author-{letter}", forger, victim, "550 5.7.1", author=boss)
-        r.send(f"forged-resent-{letter}", forger, victim, f"250; {victim} Junk", author=boss, head=resent)
+        r.send(f"forged-resent-{letter}", forger, victim, f"250; {victim}", author=boss, head=resent)  # From names the forger
         r.inbound(f"forged-outside-{letter}", victim, "550 5.7.1", author=boss)
         r.inbound(f"forged-neighbor-{letter}", forger, "550 5.7.1", author=boss)
     r.inbound("forged-through-alias", "to-ann@b", "550 5.7.1", author="boss@a")

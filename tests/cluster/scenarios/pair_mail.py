@@ -68,7 +68,9 @@ def queued(a, b, _):
     a.ctl("user", "forward", a.user("cy@a.example"), BOB)
     a.send("redirect", SAM, "cy@a.example")
     a.send("alias", SAM, "both@a.example")
+    a.ctl("domain", "spoofing", "a.example", "off")
     a.send("forged", ANN, "list@a.example")
+    a.ctl("domain", "spoofing", "a.example", "default")
     a.send("loop", "x@plain.example", "ping@a.example")
     a.set("journal.of", "cy@a.example")
     a.set("journal.to", "boss@new.example")
@@ -89,8 +91,9 @@ def spoofing(a, b, _):
     def forge(name, reply, to="both@a.example", author=BOB, **options):
         data(begin(a, to, **options), name, reply, author=author)
 
+    b.ctl("domain", "spoofing", "cluster", "off")
     forge("rule-off", "250")
-    b.ctl("domain", "spoofing", "cluster", "junk")
+    b.ctl("domain", "spoofing", "cluster", "default")
     forge("rule-junk", "250")
     b.ctl("domain", "spoofing", "b.example", "reject", "--except", "127.0.0.6")
     for author in BOB, "x@Sub.B.example", f"x@new.example, {BOB}":
@@ -136,6 +139,7 @@ def authors(a, b, _):
     """The owner learns who wrote a message, and applies its own policy if that is not the submitter."""
     for w in a, b:
         w.dns.records.update({"_dmarc.firm.example": [("TXT", "v=DMARC1; p=reject")], "_dmarc.spf.example": [("TXT", "v=DMARC1; p=none")]})
+        w.dns.records["_dmarc.strict.example"] = w.dns.records["_dmarc.firm.example"]
     boss, eva = b.domain("firm.example"), b.user("eva@firm.example")
     wait_route(a.cluster, "firm.example", "b")
     resent = f"Resent-From: <{ANN}>\r\n"
@@ -147,6 +151,7 @@ def authors(a, b, _):
     submit(a, "own-redirected", ANN, "fay@a.example")
     submit(a, "resent", ANN, eva, boss, resent)
     submit(a, "on-behalf", ANN, eva, boss, f"Sender: <{ANN}>\r\n")
+    submit(a, "outsider", ANN, eva, "x@strict.example", resent)
     submit(a, "no-policy", ANN, eva, "x@plain.example", resent)
     app = a.domain("apps.example")
     b.dns.records["_dmarc.apps.example"] = [("TXT", "v=DMARC1; p=reject")]
@@ -154,20 +159,21 @@ def authors(a, b, _):
     a.set("relay.networks", "127.0.0.3/32")
     Smtp(a.node, source="127.0.0.3").send(app, [eva], message("relay-resent", app, eva, head=f"Resent-From: <{app}>\r\n"))
     a.set("check.mail", "no")
-    submit(a, "unchecked", ANN, "eva@a.example", boss, resent)
+    submit(a, "unchecked", ANN, "eva@a.example", "x@strict.example", resent)
     a.set("check.mail", "yes")
     a.set("queue.sender", "any")
     submit(a, "any-sender", ANN, eva, boss)
     a.set("queue.sender", "")
     a.settle()
     b.set("check.dmarc", "mark")
-    submit(a, "marked", ANN, eva, boss, resent)
+    submit(a, "marked", ANN, eva, "x@strict.example", resent)
     a.settle()
     b.set("check.dmarc", "")
-    same(placed(b, eva), {**dict.fromkeys(("own", "own-resent", "own-redirected"), ("inbox", "local")),
-                          **dict.fromkeys(("resent", "on-behalf", "unchecked", "any-sender"), ("junk", "fail")),
+    same(placed(b, eva), {**dict.fromkeys(("own", "own-resent", "own-redirected", "resent", "on-behalf"), ("inbox", "local")),
+                          **dict.fromkeys(("outsider", "unchecked", "any-sender"), ("junk", "fail")),
                           "no-policy": ("inbox", "unverified"), "marked": ("inbox", "fail"), "relay-resent": ("inbox", None)},
          "folders and verdicts")
+    b.report(eva, "resent", f'via {ANN}" <{ANN}>'.encode())
     b.report(eva, "no-policy", f"Sender: <{ANN}>".encode())
     say(Smtp(b.node), f"MAIL FROM:<{ANN}> XORIGIN=01010000000000000000", "555")
 

@@ -67,12 +67,14 @@ def empty_senders_and_returns(w):
     w.ctl("domain", "spoofing", "bank.example", "junk")
 
 
-def on_behalf(w, envelope, user, sender, author, to="client@far.example"):
+def on_behalf(w, envelope, user, sender, author, to="client@far.example", is_rewritten=False):
     for field in "Sender", "Resent-From":
         name = f"m{len(w.remote.arrivals)}"
         refusal = transmit(Submit(w.node, user), sender, to, f"{field}: {user}\r\n".encode() + message(name, author, "them", 1000))
         check(refusal is None, f"{user} on behalf of {author}: {refusal}")
         left_as(w, name, envelope)
+        (shown,) = re.findall(r"\nFrom: (.*)\r", w.sent(name)[0].data.decode().replace("\r\n ", " "))
+        check(shown.endswith(f'via {user}" <{user}>') if is_rewritten else shown == f"<{author}>", f"{author} left as {shown}")
 
 
 def host_name(w):
@@ -95,10 +97,10 @@ def sibling_domains(w):
             w.ctl("domain", "spoofing", alias.split("@")[1], "off")
         w.ctl("user", "forward", one, "client@far.example")
         for sender in one, "":
-            on_behalf(w, neutral, one, sender, two.upper())
-        on_behalf(w, neutral, one, one, two, to=one)
-        on_behalf(w, "SRS0=none@unverified.invalid", one, one, f"{PAT}>, <{two}")  # two authors
-        on_behalf(w, one, one, one, f"colleague@one.{parent}")
+            on_behalf(w, sender, one, sender, two.upper(), is_rewritten=True)
+        on_behalf(w, one, one, one, two, to=one, is_rewritten=True)
+        for author in f"{PAT}>, <{two}", f"colleague@one.{parent}", f"boss@{parent}", "boss@news.bank.example":
+            on_behalf(w, one, one, one, author, is_rewritten=True)
         for sender in one, two, "":
             forwarded(w, neutral, sender, one, author=two)
         forwarded(w, neutral, two, lists, author=two)
@@ -269,8 +271,7 @@ def run(t):
     w.dns.records["bank.example"] = [("TXT", f"v=spf1 ip4:{BANK} -all")]
     w.domain("a.example")
     w.domain("bank.example")
-    w.ctl("domain", "spoofing", "cluster", "junk")
-    w.ctl("sender", "trust", TRUSTED, "--for", "a.example")
+    w.ctl("domain", "spoofing", "cluster", "--except", TRUSTED)
     w.ctl("user", "forward", w.user(ANN), "client@far.example")
     for alias, target in (LIST, "client"), (BANK_LIST, "client"), ("other@a.example", "other"):
         w.ctl("alias", "add", alias, f"{target}@far.example")

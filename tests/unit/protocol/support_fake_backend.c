@@ -456,6 +456,11 @@ static bool op_setting_yes(struct backend *b, struct slice name)
     return fb->yes && slice_eq(name, slice_str(fb->yes));
 }
 
+static bool op_author_hosted(struct backend *, struct slice address, struct slice)
+{
+    return slice_ieq(slice_from(address, slice_find(address, '@')), SLICE_LITERAL("@example.org"));
+}
+
 static bool op_sender_allowed(struct backend *b, uint64_t account, struct slice address)
 {
     struct fake_backend *fb = container_of(b, struct fake_backend, backend);
@@ -591,6 +596,7 @@ static const struct backend_delivery_ops delivery_ops = {
     .recipient = fake_recipient,
     .list = op_list,
     .sender_allowed = op_sender_allowed,
+    .author_hosted = op_author_hosted,
     .journaled = op_journaled,
     .cluster = op_cluster,
     .addresses = op_addresses,

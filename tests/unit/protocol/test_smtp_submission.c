@@ -468,8 +468,6 @@ static void on_behalf(void **state)
         {"bob@example.org", "Resent-From: ann@example.org\r\n" FROM "sender: y@b.test\r\n", true, "",
          "\r\nSender: <ann@example.org>\r\n" DATED "Resent-From: ann@example.org\r\n" FROM
          "X-Original-sender: y@b.test\r\n"},
-        {"bob@example.org", "Resent-From: ann@example.org\r\nFrom: Boss\r\n", true, "\r\nSender: <ann@example.org>\r\n",
-         "From: Boss\r\n"},
         {"bob@example.org", "Resent-From: ann@example.org\r\n" FROM, false, "",
          " +0000\r\n" DATED "Resent-From: ann@example.org\r\n" FROM},
         {"bob@example.org", "From: list@example.org\r\nSender: ann@example.org\r\n", false, "",
@@ -504,6 +502,50 @@ static void on_behalf(void **state)
         }
 }
 
+/* If a reader could take the author for a colleague, From names the user. No Resent- field is left to prevent signing. */
+static void on_behalf_of_colleague(void **)
+{
+    static const struct {
+        const char *header, *name;
+    } cases[] = {
+        {"From: Boss <bob@example.org>\r\nSender: ann@example.org\r\n", "Boss"},
+        {"Sender: list@example.org\r\nFrom: BOB+x@Example.ORG.\r\n", "BOB x"},
+        {"From: x@b.test, bob@example.org\r\nSender: ann@example.org\r\n", "x"},
+        {"From: Board: bob@example.org;\r\nSender: ann@example.org\r\n", "bob"},
+        {"Resent-From: ann@example.org\r\nFrom: x@b.test\r\nfrom : bob@example.org\r\n", "x"},
+        {"Resent-From: ann@example.org\r\nFrom: x@b.test\r\nSender: bob@example.org\r\n", "x"},
+        {"Resent-From: ann@example.org\r\nFrom: x@b.test <bob@example.org> y\r\n", nullptr},
+        {"Resent-From: ann@example.org\r\nFrom: <bob@example.org..>\r\n", "bob"},
+        {"Resent-From: ann@example.org\r\nFrom: Boss\r\n", "Boss"},
+        {"Resent-From: ann@example.org\r\nFrom: \"Boss <bob@example.org>      \" <bob@example.org>\r\n",
+         "Boss bob example.org"},
+        {"Resent-From: ann@example.org\r\nFrom: =?utf-8?q?Boss=E3=85=A4=E2=80=AE=0D=0A?= <bob@example.org>\r\n",
+         "Boss"},
+    };
+
+    for (size_t i = 0; i < 2 * sizeof(cases) / sizeof(cases[0]); i++) {
+        const bool is_streamed = i % 2;
+        struct fixture f;
+        char text[300];
+        begin(&f);
+        fake_backend_sender(f.c.fb, f.ann, "list@example.org");
+        client_expect(&f.c, "MAIL FROM:<ann@example.org>\r\nRCPT TO:<x@a.test>\r\nDATA\r\n", OK_MAIL OK_RCPT GO);
+        client_say(&f.c, cases[i / 2].header);
+        client_say(&f.c, "\r\n");
+        for (size_t n = 0; n < (is_streamed ? 4000 : 1); n++)
+            client_say(&f.c, "0123456789012345678901234567890123456789012345678\r\n");
+        client_expect(&f.c, ".\r\n", "250 2.0.0 …");
+        struct slice got = queued(&f);
+        snprintf(text, sizeof(text), "\r\nFrom: \"%s via ann@example.org\" <ann@example.org>\r\n",
+                 cases[i / 2].name ? cases[i / 2].name : "");
+        if (!has(got, cases[i / 2].name ? text : " via ann@example.org\" <ann@example.org>\r\n") ||
+            !has(got, "\r\nReply-To: ") || has(got, "Resent-") || has(got, "Sender:") || has(got, "\nfrom") ||
+            !has(got, "\r\n\r\n0123"))
+            fail_msg("case %zu: %.600s", i / 2, (const char *)got.p);
+        smtp_end(&f);
+    }
+}
+
 /* The user's Sender is beyond the limits of ENVELOPE, so ours must come before all of the client's fields. */
 static void on_behalf_oversized(void **state)
 {
@@ -521,7 +563,7 @@ static void on_behalf_oversized(void **state)
         struct fixture f;
         struct buf text = {0};
         begin(&f);
-        buf_printf(&text, DATED "From: Boss <boss@example.org>\r\n%s", cases[i].before);
+        buf_printf(&text, DATED "From: Boss <boss@b.test>\r\n%s", cases[i].before);
         for (unsigned n = 0; n < cases[i].times; n++)
             buf_append_str(&text, cases[i].unit);
         buf_printf(&text, "%s\r\nx\r\n", cases[i].after);
@@ -564,7 +606,8 @@ static void on_behalf_junk(void **state)
     fake_backend_sender(f.c.fb, f.ann, "list@example.org");
     f.c.hold = false;
     client_expect(&f.c, "", "250 2.0.0 …");
-    assert_false(has(buf_slice(&f.c.fb->checked), "Resent-From"));
+    assert_false(has(inbox(&f, f.bob, 3), "Resent-From"));
+    assert_true(has(inbox(&f, f.bob, 3), "\r\nFrom: list@example.org\r\n"));
     smtp_end(&f);
 }
 
@@ -774,6 +817,7 @@ int main(void)
         cmocka_unit_test(fields_repaired),
         cmocka_unit_test(on_behalf),
         cmocka_unit_test(on_behalf_junk),
+        cmocka_unit_test(on_behalf_of_colleague),
         cmocka_unit_test(on_behalf_oversized),
         cmocka_unit_test(author_lookups),
         cmocka_unit_test(bcc_after_stray_line),

@@ -36,7 +36,7 @@ void rewrite_header(struct rewritten *w, const struct attempt *a, const struct r
     const size_t header_n = header_length(message);
     if (header_n == message.n && body->rest.n > 0)
         return;
-    header_from_rewrite(slice_first(message, header_n), slice_str(address_ascii(author, ascii)), &out);
+    header_from_rewrite(slice_first(message, header_n), slice_str(address_ascii(author, ascii)), FROM_FORWARDED, &out);
     buf_append_slice(&out, slice_from(message, header_n));
     *w = (struct rewritten){.bytes = bytes_copy(buf_slice(&out)), .rest = body->rest, .original = body};
     w->rest.get = rest_get;
