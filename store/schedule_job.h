@@ -39,7 +39,7 @@ struct schedule_job {
 };
 
 /* In schedule_job.accounts. For a change: SCHEDULE-FORCE-SEND. For a reply: the whole copy is updated. For a review: also without a
- * record. */
+ * record. For an incoming message, from format 8 on: the account's mail is marked as an impostor's. */
 #define ACCOUNT_FORCED (UINT64_C(1) << 63)
 static inline size_t job_account_count(const struct schedule_job *job)
 {

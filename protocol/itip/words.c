@@ -33,6 +33,49 @@ static void title_write(const struct text *x, const struct ical_node *entry)
     mime_line_write(summary, TITLE_MAX, x->out);
 }
 
+/* ---- the warning of an impostor ---- */
+
+static const char *const warnings[] = {[ITIP_ENGLISH] = "[Possible impostor] ", [ITIP_CHINESE] = "[疑似冒充] "};
+
+static size_t warning_length(const struct ical_node *title)
+{
+    for (size_t i = 0; title && i < sizeof warnings / sizeof *warnings; i++)
+        if (slice_istarts(title->value, slice_str(warnings[i])))
+            return strlen(warnings[i]);
+    return 0;
+}
+
+struct itip_meeting *itip_warning_add(struct itip *t, const struct itip_meeting *m, enum itip_language language)
+{
+    struct ical_node *top = ical_clone(t->arena, m->top);
+    struct buf value = {0};
+    ICAL_EACH_ENTRY(entry, top) {
+        const struct ical_node *title = ical_property(entry, "SUMMARY");
+        buf_clear(&value);
+        buf_append_str(&value, warnings[language]);
+        if (title)
+            buf_append_slice(&value, slice_from(title->value, warning_length(title)));
+        ical_remove_all(entry, "SUMMARY"); /* with any second title, or parameter, that a client might prefer */
+        ical_add(entry, "SUMMARY", buf_slice(&value));
+    }
+    buf_close(&value);
+    return itip_open(t, top);
+}
+
+bool itip_has_warning(const struct ical_node *entry)
+{
+    return warning_length(ical_property(entry, "SUMMARY")) > 0;
+}
+
+void itip_warning_remove(const struct itip_meeting *m)
+{
+    ICAL_EACH_ENTRY(entry, m->top) {
+        struct ical_node *title = ical_property(entry, "SUMMARY");
+        if (warning_length(title) > 0)
+            ical_value_set(title, slice_from(title->value, warning_length(title)));
+    }
+}
+
 /* ---- times and rules ---- */
 
 void itip_time_write(const struct ical_node *property, int64_t local_s, struct buf *out)
@@ -235,6 +278,11 @@ void itip_request_write(enum itip_language language, struct slice owner, const s
     time_write(x, "Start: ", "开始：", ical_property(entry, "DTSTART"), NULL);
     time_write(x, "End: ", "结束：", ical_property(entry, "DTEND"), NULL);
     line_write(x, "Organizer: ", "组织者：", itip_address(ical_property(entry, "ORGANIZER")));
+    if (itip_has_warning(entry))
+        say(x,
+            "\nWarning: the organizer may be an impostor. The request comes from outside, but looks like a "
+            "colleague's.\n",
+            "\n警告：组织者疑似冒充。此请求来自外部，但看起来像是同事发出的。\n");
     say(x, "\nIt waits for an answer in a calendar that you manage. Open it there to accept or decline.\n",
         "\n此请求正在你管理的日历中等待答复。请在该日历中打开并接受或拒绝。\n");
 }

@@ -29,6 +29,10 @@ void itip_text_write(struct itip *t, const struct itip_mail *mail, struct buf *o
 /* Appends a notice to somebody who answers for `owner`. Its first line is a subject. */
 void itip_request_write(enum itip_language language, struct slice owner, const struct ical_node *entry,
                         struct buf *out);
+/* Returns a copy whose titles begin with "[Possible impostor]". The title is the only text that every client shows. */
+struct itip_meeting *itip_warning_add(struct itip *t, const struct itip_meeting *m, enum itip_language language);
+bool itip_has_warning(const struct ical_node *entry);
+void itip_warning_remove(const struct itip_meeting *m);
 /* Appends the line that introduces a meeting's failures. */
 void itip_heading_write(enum itip_language language, const struct itip_meeting *m, struct buf *out);
 

@@ -2,6 +2,8 @@
  * On a scheduler. */
 #include "base/domain_part.h"
 #include "node/groupware/scheduling/internal.h"
+#include "node/transport/senders/impostor.h"
+#include "protocol/mime/compose.h"
 
 struct incoming {
     struct scheduler *scheduler;
@@ -11,6 +13,7 @@ struct incoming {
     struct slice organizer;
     struct roster roster;
     struct copy copy;
+    bool is_marked; /* the account's mail has the warning of an impostor */
 };
 
 /* The account behind an address, if the submitter may speak for it; else 0. */
@@ -76,6 +79,35 @@ static void message_file(struct incoming *in)
     s->itip.now_s = now_s;
 }
 
+/* A calendar shows the name in ORGANIZER, which need not be that in From. */
+static bool poses_as_colleague(struct incoming *in)
+{
+    struct scheduler *s = in->scheduler;
+    struct buf header = {0};
+    const struct impostor *found = nullptr;
+    struct impostor_mark mark;
+    struct slice judged = {};
+    for (struct ical_node *entry = ical_entry_next(in->message->top, nullptr); entry && !found;
+         entry = ical_entry_next(in->message->top, entry)) {
+        const struct slice name = ical_param(ical_property(entry, "ORGANIZER"), "CN");
+        if (buf_len(&header) > 0 && slice_eq(name, judged))
+            continue;
+        judged = name;
+        buf_clear(&header);
+        mime_mailbox_field_write(SLICE_LITERAL("From"), name, in->job->from, &header);
+        struct impostor_check check = {.names = s->worker->services->colleague_names,
+                                       .view = s->view,
+                                       .header = buf_slice(&header),
+                                       .verdict = VERDICT_PASS};
+        while (impostor_find(&check, in->copy.account.id, &found, &mark) == ERR_BUSY)
+            frame_yield(&s->frame);
+        impostor_check_close(&check);
+        frame_yield(&s->frame);
+    }
+    buf_close(&header);
+    return found != nullptr;
+}
+
 static void request_apply(struct incoming *in)
 {
     struct scheduler *s = in->scheduler;
@@ -89,6 +121,8 @@ static void request_apply(struct incoming *in)
         return;
     if (!c->item.version && in->method == ITIP_REQUEST && history_supersedes(s, c, in->message))
         return;
+    if (in->is_marked || poses_as_colleague(in))
+        in->message = itip_warning_add(&s->itip, in->message, language_of(s, c->account.id));
     if (in->method == ITIP_CANCEL && !c->item.version && copy_is_writable(s, c))
         message_file(in); /* it may have overtaken its invitation */
     const struct itip_party *party = party_make(s, &c->account, in->message, c->meeting, &in->roster);
@@ -170,7 +204,8 @@ void incoming_step(struct scheduler *s, const struct schedule_job *job)
     for (; s->step.progress < job_account_count(job) && !plan_is_full(s); s->step.progress++) {
         in.message = message;
         s->itip.copied = 0;
-        uint64_t account = job_account(job, s->step.progress);
+        uint64_t listed = job_account(job, s->step.progress), account = listed & ~ACCOUNT_FORCED;
+        in.is_marked = listed != account;
         bool is_own = account == job->actor && in.method != ITIP_REPLY;
         if (!copy_find(s, is_own ? principal_of(&in, in.organizer) : account, job->uid, 0, &in.copy))
             continue;

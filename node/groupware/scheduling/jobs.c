@@ -90,7 +90,7 @@ static int copies_step(struct scheduler *s, const struct schedule_job *job, int 
 static bool job_enter(struct scheduler *s, const struct schedule_job *job)
 {
     uint8_t id[sizeof s->step.job];
-    uint64_t account = job->actor || job->accounts.n == 0 ? job->actor : job_account(job, 0);
+    uint64_t account = job->actor || job->accounts.n == 0 ? job->actor : job_account(job, 0) & ~ACCOUNT_FORCED;
     struct crash_context c = {.request = {.protocol = "scheduling", .command = "job", .account = account}};
     put_le64(id, s->step.job);
     crash_text(c.request.sender, sizeof c.request.sender, arena_str(&s->arena, job->from));

@@ -4,6 +4,7 @@
 #include "base/domain_part.h"
 #include "node/groupware/scheduling/internal.h"
 #include "node/identity/sharing/grants.h"
+#include "protocol/backend_senders.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/date.h"
 #include "store/attributes.h"
@@ -108,6 +109,8 @@ static void request_add(struct scheduler *s, const struct copy *c, const struct 
     itip_request_write(language_of(s, delegate->id), colleague_name(s->view, &c->account), entry, &n.text);
     subject_write(buf_slice(&n.text), &n.header);
     mime_text_field_write(SLICE_LITERAL("X-Merlion-Request-For"), c->account.address, &n.header);
+    if (itip_has_warning(entry))
+        buf_append_str(&n.header, IMPOSTOR_FIELD ": invitation\r\n");
     buf_put_bytes(&to, delegate->address);
     buf_append_slice(&to, message_make(s, delegate, &n));
     schedule_mail_write(&(struct schedule_mail){.is_notice = true, .has_recipient = true, .to = buf_slice(&to)},

@@ -42,6 +42,7 @@ void outgoing_reply_add(struct scheduler *s, struct schedule_job *job, const str
     schedule_mail_write(&mail, &list);
     job->mails = arena_take(&s->arena, &list);
     job->from = itip_address(ical_property(reply->entries.slots[0].node, "ATTENDEE"));
+    itip_warning_remove(reply); /* it is not for the organizer */
     job->after = ical_written(reply->top);
 }
 

@@ -1,13 +1,18 @@
 """Scheduling by mail (RFC 6047): who may change a calendar at delivery, and the rules for outgoing invitations."""
 import json
 import os
+import re
 
 from support.checks import same
 from support.clock import Clock
 from support.cluster import PASSWORD, check
 from support.dav import calendar
-from support.meetings import ANN, BOB, CAT, EVE, FAR, ROBERT, ROOM, TEAM, Office, answered, becomes, meeting, methods, params, send_imip
+from support.mail import Imap
+from support.meetings import (ANN, BOB, CAT, EVE, FAR, ROBERT, ROOM, TEAM, Office, Person, answered, becomes, meeting, methods, params,
+                              send_imip)
 from support.restore import restored_node
+from support.smtp import send
+from support.submit import Submit
 
 OTHER, ICLOUD = "other@sink.example", "noreply@email.apple.com"
 
@@ -37,6 +42,34 @@ def invitations(o):
     same(o.bob.inbox("in"), ["CANCEL", "REQUEST"], "what was applied")
     send_imip(o, FAR, [TEAM], "REQUEST", meeting("list", FAR, [TEAM]))
     becomes(lambda: params(o.cat.copy("list"), CAT), ["NEEDS-ACTION"], "through a list")
+
+
+def impostors(o):
+    """The warning is in the title, which every client shows, and in the delegate's mail. The organizer does not see it."""
+    owner, delegate, tag = "david@example.org", "pa@example.org", "[Possible impostor] "
+    for user, name in (owner, "David Tan"), (delegate, "Grace Lim"):
+        o.ctl("user", "add", user, "--name", name, "--password-stdin", text=PASSWORD + "\n")
+    o.ctl("calendar", "share", owner, delegate, "--access", "write", "--delegate")
+    david, fraud = Person(o.node, owner), "md@sink.example"
+    for uid, author, name, wanted in (("from", "Grace Lim", "G", tag), ("cn", "G", "Grace Lim", tag), ("honest", "Jo Ng", "Jo Ng", "")):
+        text = meeting(uid, fraud, [owner], summary=f"Pay {uid}").replace("ORGANIZER:", f"ORGANIZER;CN={name}:")
+        send_imip(o, f"{author} <{fraud}>", [owner], "REQUEST", text, envelope=fraud)
+        becomes(lambda uid=uid: re.findall(r"SUMMARY:(.*)\r", david.copy(uid)), [f"{wanted}Pay {uid}"], "the title")
+    david.store(answered(david.copy("cn"), owner, "DECLINED")).ok()
+    becomes(lambda: re.findall(r"SUMMARY:([^\r\n]*)", "".join(o.sent(fraud))), ["Pay cn"], "the reply")
+    o.settle()
+    imap = Imap(o.node, delegate)
+    same([(tag.encode() in row[-1], b"X-Merlion-Impostor: invitation" in row[-1]) for row in imap.fetch_all("INBOX")[1]],
+         [(True, True), (True, True), (False, False)], "the delegate's mail")
+    imap.logout()
+
+
+def forwarded(o):
+    """Outlook forwards a meeting with its organizer in From. It arrives as the user's mail, and so changes no calendar."""
+    text = meeting("passed-on", ANN, [CAT]).replace("VERSION:2.0", "VERSION:2.0\r\nMETHOD:REQUEST")
+    send(Submit(o.node, BOB), BOB, [CAT], f"From: <{ANN}>\r\nSender: <{BOB}>\r\nContent-Type: text/calendar\r\n\r\n{text}".encode())
+    o.settle()
+    same((methods(o.mail(CAT), "passed-on"), o.cat.copy("passed-on"), o.ann.copy("passed-on")), (["REQUEST"], "", ""), "a forwarded meeting")
 
 
 def replies(o):
@@ -224,7 +257,7 @@ def run(t):
     office.ctl("settings", "set", "check.trusted", "none")
     office.ctl("domain", "sign", "example.org")
     for part in (invitations, replies, gateway, rooms, all_day_bookings, deferred_recipient, reused_while_deferred, late_invitations,
-                 icloud, names_and_lists, over_quota, sender_rules):
+                 icloud, names_and_lists, impostors, forwarded, over_quota, sender_rules):
         part(office)
         t.say(part.__name__)
     waiting_jobs(t, office, clock)

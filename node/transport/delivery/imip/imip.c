@@ -2,7 +2,9 @@
 
 #include "base/arena_take.h"
 #include "base/domain_part.h"
+#include "base/order.h"
 #include "store/domain_place.h"
+#include "store/safe_defaults.h"
 #include "store/schedule_job.h"
 #include "node/transport/delivery/sieve/blob.h"
 #include "node/transport/inbound/checks/checks.h"
@@ -15,6 +17,8 @@
 #include "protocol/mime/transfer.h"
 #include "protocol/smtp/submit.h"
 #include "store/meetings.h"
+
+#include <stdlib.h>
 
 enum { ENCODED_MAX = 2 * ICAL_SIZE_MAX, HEADER_MAX = 256 * 1024, COMMAND_RESERVE = 64 * 1024 };
 
@@ -214,6 +218,14 @@ static bool is_senders_colleague(const struct imip *m, struct store_view *v, uin
                                : colleague_find(v, account, m->job.from, &author);
 }
 
+static uint64_t impostor_flag(const struct imip *m, struct store_view *v, uint64_t account)
+{
+    const struct write *w = m->write;
+    const uint64_t *at = bsearch(&account, w->accounts, w->account_n, sizeof account, order_u64);
+    const bool is_marked = at && w->envelope->targets[at - w->accounts].impostor.reason != IMPOSTOR_NONE;
+    return is_marked && store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS ? ACCOUNT_FORCED : 0;
+}
+
 static void accounts_list(struct imip *m, struct store_view *v, const Merlion__Command *command, struct buf *out)
 {
     const Merlion__Deliver *d = command->deliver;
@@ -229,7 +241,7 @@ static void accounts_list(struct imip *m, struct store_view *v, const Merlion__C
     for (size_t i = 0; i < d->n_accounts; i++)
         if (d->accounts[i] != d->submitter && is_kept(v, d, i) &&
             !(is_implicit && is_senders_colleague(m, v, d->accounts[i])))
-            buf_put_u64(out, d->accounts[i]);
+            buf_put_u64(out, d->accounts[i] | impostor_flag(m, v, d->accounts[i]));
     if (m->is_reply && d->submitter && !is_implicit)
         buf_put_u64(out, d->submitter);
 }
