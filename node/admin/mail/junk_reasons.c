@@ -63,7 +63,8 @@ static void copies_match(struct inquiry *q, const struct note_view *v)
             at = (struct mail_position){.account = f.number};
         } else if (f.tag == NOTE_SIEVE && (scripted != at.account || f.text.n > 0)) {
             scripted = at.account;
-            cause = slice_eq(f.text, SLICE_LITERAL(IMPOSTOR_KEPT)) ? "impostor" : "sieve";
+            const bool is_confined = f.text.n > 0 && memmem(f.text.p, f.text.n, FORGERY_KEPT, strlen(FORGERY_KEPT));
+            cause = is_confined || slice_eq(f.text, SLICE_LITERAL(IMPOSTOR_KEPT)) ? "impostor" : "sieve";
         } else if (f.tag == NOTE_MAILBOX) {
             at.mailbox = f.number;
         }

@@ -14,7 +14,8 @@
 
 #define IMPOSTORS_ATTRIBUTE "impostors"
 #define IMPOSTORS_EXCEPT_ATTRIBUTE "impostors-except"
-#define IMPOSTOR_KEPT "keep, marked as a possible impostor" /* in the trace, where no script acts */
+#define IMPOSTOR_KEPT "keep, marked as a possible impostor"      /* in the trace, where no script acts */
+#define FORGERY_KEPT "stays in Junk, because From may be forged" /* in the trace, after a user's fileinto */
 
 enum { STORE_FORMAT_IMPOSTORS = 7, IMPOSTOR_EXCEPTIONS_MAX = 1000, IMPOSTOR_ADDRESSES_MAX = 4 /* of each field */ };
 

@@ -162,6 +162,14 @@ static void flags_set(struct arena *a, Merlion__SieveStore *s, struct sieve_stri
     }
 }
 
+/* A user's rule for a colleague's name or address is just what a forgery matches. */
+static bool stays_in_junk(const struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a)
+{
+    const struct delivery_envelope *e = d->config.write->envelope;
+    return v->junk && (e->forged || e->targets[v->target].impostor.is_junk) && a->kind == SIEVE_FILEINTO &&
+           !effects_by_operator(&d->evaluation, &a->origin);
+}
+
 /* Returns the special use of the target, if that is wanted and known. */
 static enum special_use store_make(struct sieve_delivery *d, struct visit *v, const struct sieve_action *a,
                                    struct visit_action *action, bool wants_use)
@@ -176,7 +184,8 @@ static enum special_use store_make(struct sieve_delivery *d, struct visit *v, co
         return USE_NONE;
     }
     Merlion__SieveStore *s = store_add(d, v, action);
-    bool exists = (create || wants_use) && mailbox_accepts(d->store, name, &use);
+    const bool is_confined = stays_in_junk(d, v, a);
+    bool exists = (create || wants_use || is_confined) && mailbox_accepts(d->store, name, &use);
     s->mailbox = arena_str(&d->arena, name);
     s->create = create && !exists;
     s->use = s->create ? wanted : USE_NONE;
@@ -184,6 +193,13 @@ static enum special_use store_make(struct sieve_delivery *d, struct visit *v, co
     flags_set(&d->arena, s, a->store.flags);
     if (a->store.quarantine) {
         quarantine_target(d, v, s);
+        return USE_JUNK;
+    }
+    if (is_confined && use != USE_TRASH) {
+        action->confined = true;
+        s->mailbox = arena_str(&d->arena, SLICE_LITERAL(""));
+        s->create = false;
+        s->use = USE_NONE;
         return USE_JUNK;
     }
     return s->create ? wanted : use;

@@ -52,6 +52,7 @@ struct visit_action {
     unsigned run;      /* of the visit, from 0 */
     bool by_operator;
     bool failed;           /* sieve_action.failure */
+    bool confined;         /* a fileinto that has become a keep, because the message is forged */
     bool covered;          /* a send that is left out, because its recipients get the message anyway */
     struct slice argument; /* the address of a redirect, the method of a notify, or the reason of a reject */
     struct slice reply;    /* of a reject: the text of the SMTP reply for the address of its run */
@@ -144,6 +145,8 @@ void *plan_array_grow(struct sieve_delivery *d, const void *items, size_t n, siz
 struct plan_body *plan_body_add(struct sieve_delivery *d);
 /* The current visit's message with that many header edits. */
 struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits);
+/* The same for a redirect in which From must name the user. */
+struct plan_body *plan_body_rewritten(struct sieve_delivery *d, const struct visit *v, uint32_t edits);
 void plan_clear(struct sieve_delivery *d);
 bool sieve_target_applies(struct store_view *v, const struct write *w, unsigned target);
 

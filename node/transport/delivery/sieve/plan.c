@@ -4,6 +4,8 @@
 
 #include "node/transport/senders/impostor.h"
 #include "protocol/backend_delivery.h"
+#include "protocol/mime/from_rewrite.h"
+#include "protocol/mime/text.h"
 
 enum {
     /* The rest of COMMAND_MAX is for the summaries of the message and its journal report, and for its remote recipients. */
@@ -66,16 +68,41 @@ static struct plan_body *body_with_header(struct sieve_delivery *d, struct sieve
     return b;
 }
 
-struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits)
+/* Return-Path stays the first field. */
+static void from_rewrite(struct buf *header, struct slice user)
+{
+    struct buf out = {0};
+    struct header_field first;
+    size_t at = 0;
+    if (header_next(buf_slice(header), &at, &first) && slice_ieq(first.name, SLICE_LITERAL("Return-Path")))
+        buf_append_slice(&out, first.line);
+    header_from_rewrite(buf_slice(header), user, FROM_VIA, &out);
+    buf_close(header);
+    *header = out;
+}
+
+static struct plan_body *body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits, bool names_user)
 {
     struct buf header = {0};
     size_t before = d->body_n;
     if (d->edited_n > EDITED_COPIES_MAX) /* the recipient's effects are going to be dropped */
         return v->body;
     sieve_view_header_write(d->evaluation.view, edits, &header);
+    if (names_user)
+        from_rewrite(&header, v->user);
     struct plan_body *b = body_with_header(d, &v->body->blob, &header);
     d->edited_n += d->body_n > before;
     return b;
+}
+
+struct plan_body *plan_body_edited(struct sieve_delivery *d, const struct visit *v, uint32_t edits)
+{
+    return body_edited(d, v, edits, false);
+}
+
+struct plan_body *plan_body_rewritten(struct sieve_delivery *d, const struct visit *v, uint32_t edits)
+{
+    return body_edited(d, v, edits, true);
 }
 
 static void bodies_truncate(struct sieve_delivery *d, size_t n)

@@ -3,6 +3,7 @@
 #include "base/arena_take.h"
 #include "node/transport/delivery/sieve/internal.h"
 
+#include "node/transport/senders/impostor.h"
 #include "base/log.h"
 #include "protocol/backend_delivery.h"
 
@@ -112,7 +113,8 @@ static void action_report(struct report *r, const struct visit *v, const struct 
         line_add(r, v, a->text, "waits in the queue: ", store_failure(ERR_QUOTA));
     } else if (a->store >= 0 && (size_t)a->store < result->n_stores) {
         const Merlion__SieveStored *copy = result->stores[a->store];
-        line_add(r, v, a->text, copy->status ? "failed: " : NULL, copy->status ? store_failure(copy->status) : NULL);
+        const char *outcome = a->confined ? FORGERY_KEPT : NULL;
+        line_add(r, v, a->text, copy->status ? "failed: " : outcome, copy->status ? store_failure(copy->status) : NULL);
         if (!is_listed(result, copy, (size_t)a->store))
             copy_add(r, v, v->account, copy->mailbox, copy->uid);
     } else if (a->covered) {

@@ -15,6 +15,7 @@
 #include "node/transport/senders/spoofing.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
+#include "protocol/smtp/submit.h"
 #include "protocol/smtp/trace.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
@@ -363,6 +364,41 @@ static bool keeps_sender(struct sieve_delivery *d, const struct visit *v, const 
     return is_local && v->sender_verified && !is_altered(d, v, a, &author);
 }
 
+struct colleague_search {
+    struct identity identity;
+    struct slice user;
+    unsigned n;
+    bool found;
+};
+
+static void colleague_look(void *arg, const char *address, bool is_valid)
+{
+    struct colleague_search *s = arg;
+    s->found = s->found || !is_valid || ++s->n > SENDER_AUTHORS_MAX ||
+               (forward_author_is_hosted(s->identity.store, slice_str(address), s->user) &&
+                !may_send_as(&s->identity, slice_str(address)));
+}
+
+/* With editheader, or by trusting a server of their own, a user could send any words under a colleague's name. Such a message names
+ * the user in From, as a submission does. */
+static struct plan_body *redirect_body(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a)
+{
+    struct colleague_search s = {.identity = {d->store, v->account}, .user = v->user};
+    struct author_domain author;
+    if ((d->config.write->envelope->trusted && !v->parent) || (a->edits && is_altered(d, v, a, &author))) {
+        struct buf header = {0};
+        sieve_view_header_write(d->evaluation.view, a->edits, &header);
+        author_domain_read(buf_slice(&header), &author);
+        s.found = author.is_ambiguous;
+        smtp_header_address_each(buf_slice(&header), "From", colleague_look, &s);
+        smtp_header_address_each(buf_slice(&header), "Sender", colleague_look, &s);
+        buf_close(&header);
+    }
+    if (s.found)
+        return plan_body_rewritten(d, v, a->edits);
+    return a->edits ? plan_body_edited(d, v, a->edits) : v->body;
+}
+
 /* Finds the recipients. Returns NULL, or why the message is not sent. */
 static const char *redirect_check(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
                                   bool by_operator, bool *self_r)
@@ -419,7 +455,7 @@ const char *send_redirect(struct sieve_delivery *d, struct visit *v, const struc
         overlap_accept(v);
     if (!is_empty(d->recipients))
         send_add(d, v,
-                 &(struct outgoing){.body = a->edits ? plan_body_edited(d, v, a->edits) : v->body,
+                 &(struct outgoing){.body = redirect_body(d, v, a),
                                     .sender = v->from,
                                     .alias = v->user,
                                     .notify = QUEUE_NOTIFY_FAILURE,
