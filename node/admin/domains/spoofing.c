@@ -224,12 +224,12 @@ ADMIN_OPERATION(domain_spoofing, 185, policy_change,
     .summary = "Junk or reject outside mail that forges a local domain",
     .about = "Applies to inbound mail whose From names the domain, one of its aliases or a subdomain, and that passes "
              "neither SPF nor DKIM for it, whatever the DMARC record says. The action of `cluster` is the default of all "
-             "present and future domains. Without an action or option, the command shows the current state.\n\n"
+             "present and future domains; it is `junk` unless you change it. Without an action or option, the command shows the current state.\n\n"
              "Users who log in, `relay.networks`, `check.trusted`, the domain's old server and trusted lists "
              "(`mailctl sender trust`) are exempt. Name other services that send in the domain's name with `--except`. "
              "They remain subject to DMARC.",
     .manual = "guide/inbound-checks.md",
-    .examples = "mailctl domain spoofing cluster junk\n"
+    .examples = "mailctl domain spoofing cluster reject\n"
                 "mailctl domain spoofing example.org reject --except mailer.example 192.0.2.7\n"
                 "mailctl domain spoofing example.org default --except none\n"
                 "mailctl domain spoofing example.org\n",

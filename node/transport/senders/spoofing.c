@@ -3,6 +3,7 @@
 #include "store/attribute_value.h"
 #include "store/domain_place.h"
 #include "store/pair_route.h"
+#include "store/safe_defaults.h"
 
 const char *const spoofing_action_names[SPOOFING_ACTIONS] = {"off", "junk", "reject"};
 
@@ -39,15 +40,21 @@ static struct slice value_of(struct store_view *v, struct slice domain, const ch
     return attribute_value(v, domain.n > 0 ? owner_domain(domain) : owner_cluster(), attribute);
 }
 
-enum spoofing_action spoofing_action_find(struct store_view *v, struct slice domain)
+enum spoofing_action spoofing_action_chosen(struct store_view *v, struct slice domain)
 {
     for (;; domain = parent_of(domain)) {
         enum spoofing_action action = spoofing_action_parse(value_of(v, domain, SPOOFING_ATTRIBUTE));
-        if (action != SPOOFING_ACTIONS)
+        if (action != SPOOFING_ACTIONS || domain.n == 0)
             return action;
-        if (domain.n == 0)
-            return SPOOFING_OFF;
     }
+}
+
+enum spoofing_action spoofing_action_find(struct store_view *v, struct slice domain)
+{
+    const enum spoofing_action action = spoofing_action_chosen(v, domain);
+    if (action != SPOOFING_ACTIONS)
+        return action;
+    return store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS ? SPOOFING_JUNK : SPOOFING_OFF;
 }
 
 bool spoofing_is_excepted(struct store_view *v, struct slice domain, bool (*matches)(void *arg, struct slice pattern),

@@ -22,7 +22,10 @@ enum spoofing_action spoofing_action_parse(struct slice name);
 struct slice spoofing_domain_find(struct store_view *v, struct slice name);
 /* The same for a paired cluster's domain. *cluster_r is 0 if there is none, or if a local one is longer. */
 struct slice spoofing_paired_domain_find(struct store_view *v, struct slice name, uint64_t *cluster_r);
-/* The action of a local domain, else that of the nearest local domain above it, else the cluster's. Empty domain: the cluster's. */
+/* The action of a local domain, else that of the nearest local domain above it, else the cluster's. Empty domain: the cluster's.
+ * SPOOFING_ACTIONS: none of them has one. */
+enum spoofing_action spoofing_action_chosen(struct store_view *v, struct slice domain);
+/* The same, or else the default: junk from format 8 on. */
 enum spoofing_action spoofing_action_find(struct store_view *v, struct slice domain);
 /* Does `matches` accept an exception of the domain, of a local domain above it, or of the cluster? */
 bool spoofing_is_excepted(struct store_view *v, struct slice domain, bool (*matches)(void *arg, struct slice pattern),

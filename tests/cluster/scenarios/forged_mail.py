@@ -2,16 +2,20 @@
 import gzip
 import json
 import os
+import re
 import shutil
 import smtplib
 import time
 from email.message import EmailMessage
 from email.policy import SMTP
 
+from support import upgrading
+from support.checks import same
 from support.cluster import PASSWORD, TOP, check, needs, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.mail import Imap
+from support.mailctl import ask
 
 ANN, BOB, BOSS = (f"{name}@example.org" for name in ("ann", "bob", "boss"))
 OWN, LIST, MAILER, STRANGER, OLD, PRINTER = (f"127.0.{n}.1" for n in range(5, 11))
@@ -72,9 +76,10 @@ class World:
 
 
 def actions(w):
+    w.run("domain spoofing cluster off")
     w.expect("INBOX", BOSS)
     w.expect("Junk", "pat@trial.example")
-    w.run("domain spoofing cluster junk")
+    w.run("domain spoofing cluster default")
     w.run("domain add later.example")
     w.expect("Junk", "boss@later.example")
     w.traced("spoofed=later.example")
@@ -88,6 +93,37 @@ def actions(w):
     w.expect("INBOX", "news@sub.example.org", signer="example.org")
     for author in "pat@notexample.org", "pat@example.org.evil.example", f'"{BOSS} via list" <dev@list.example>':
         w.expect("INBOX", author)
+
+
+def scripts(w):
+    """A user's script neither takes a forgery out of Junk, nor makes one."""
+    def script(text):
+        w.node.ctl("sieve", "put", ANN, "rules", "-", "--activate", text=f'require ["fileinto", "mailbox", "editheader"]; {text}')
+
+    def expect_rewritten():
+        copies = [text for _, text in w.imap[BOB].fetch_all("INBOX")[1] if w.id.encode() in text]
+        check(len(copies) == 1 and copies[0].startswith(b"Return-Path: ") and
+              re.findall(r"\nFrom: (.*)\r", copies[0].decode()) == [f'"boss via {ANN}" <{ANN}>'], f"the redirected copy: {copies}")
+    w.run("domain spoofing example.org junk")
+    w.run(f"sender allow {BOSS} --for {ANN}")
+    script(f'fileinto "INBOX"; fileinto :create "Boss"; keep; redirect "{BOB}";')
+    for author in BOSS, "pat@trial.example":
+        w.expect("Junk", author)
+    w.traced("stays in Junk")
+    check("Boss" not in w.run(f"mailbox list {ANN}").stdout, "a forgery is filed")
+    w.expect("INBOX", "pat@plain.example")
+    script('fileinto "Trash";')
+    w.expect("", BOSS)
+    script(f'deleteheader "From"; addheader "From" "boss@example.net"; redirect "{BOB}";')
+    w.expect("", "pat@plain.example")
+    expect_rewritten()
+    script(f'redirect "{BOB}";')
+    w.run(f"sender trust {STRANGER} --for {ANN}")
+    w.expect("", BOSS)
+    expect_rewritten()
+    w.run(f"sender remove {BOSS} {STRANGER} --for {ANN}")
+    script("keep;")
+    w.run("domain spoofing example.org reject")
 
 
 def disguises(w):
@@ -224,15 +260,31 @@ def before_finalize(t):
         check(r.returncode and "mailctl upgrade finalize" in r.stderr, f"{words} {text} in format 3: {r.stdout}{r.stderr}")
     node.ctl("upgrade", "finalize", "--yes")
     state = json.loads(node.ctl("domain", "spoofing", "cluster", "--json").stdout)
-    check(state["effective"] == "off", f"after the upgrade: {state}")
+    check(state["effective"] == "junk", f"after the upgrade: {state}")
     for words, text in changes:
         node.ctl(*words.split(), text=text)
+
+
+def upgraded(t):
+    """The default begins with finalize, which lists the domains that have no action."""
+    cluster = upgrading.previous_cluster(t)
+    node = cluster.nodes[0]
+
+    def effective():
+        return [ask(node, "domain", "spoofing", domain)["effective"] for domain in ("example.org", "example.net")]
+    for line in "domain add example.org", "domain add example.net", "domain spoofing example.net off":
+        node.ctl(*line.split())
+    upgrading.upgrade(cluster)
+    same((effective(), upgrading.affected(node)["spoofing-junked"]), (["off", "off"], ["example.org"]), "before finalize")
+    upgrading.finalize(cluster)
+    same(effective(), ["junk", "off"], "after finalize")
 
 
 def run(t):
     needs("python3-dkim")
     w = World(t)
-    for part in (actions, disguises, exemptions, trusted_lists, other_domains, advice):
+    for part in (actions, scripts, disguises, exemptions, trusted_lists, other_domains, advice):
         part(w)
         t.say(part.__name__)
     before_finalize(t)
+    upgraded(t)

@@ -25,7 +25,7 @@ class World:
         t.cleanups.append(dns.end)
         self.cluster = t.cluster(settings=[f"queue.resolvers={dns.address}"])
         self.node, self.sent = self.cluster.nodes[0], 0
-        for line in f"domain add {FIRM}", "domain add other.example", "settings set check.trusted none":
+        for line in f"domain add {FIRM}", "domain add other.example", "settings set check.trusted none", "domain spoofing cluster off":
             self.run(line)
         for user, name in (ANN, "Ann Goh"), (BOB, "Bob Lim"), (DAVID, "David Tan Wei Ming"), (ZOE, "Zoe Park"):
             self.add(user, name)
@@ -137,6 +137,7 @@ def actions(w):
     same([w.copy(user)[2] for user in (BOB, DAVID, ZOE)], ["[Possible impostor] Payment", "[疑似冒充] Payment", "Payment"], "the subjects")
     w.run(f"domain impostors {FIRM} default")
     w.run("domain impostors cluster junk")
+    w.run(f"sieve put {BOB} rules - --activate", text='require "fileinto"; if header :contains "From" "Tan" { fileinto "INBOX"; }')
     w.deliver(FRAUD, to=(ANN, BOB, ZOE))
     same([w.copy(user)[0] for user in (ANN, BOB, ZOE)], ["Junk", "Junk", "INBOX"], "the mailboxes")
     wait_for(lambda: ask(w.node, "junk", "list", "--user", BOB)["mail"][0]["reasons"] == ["impostor"], 30, "junk list does not say why")
