@@ -4,6 +4,7 @@
 #include "node/admin/preview/effects.h"
 #include "node/admin/steps.h"
 #include "node/core/cluster/sealed.h"
+#include "node/core/cluster/srs_setting.h"
 #include "node/core/trace/audit_event.h"
 
 enum { CHANGES_MAX = 20, VIEW_RECORDS = 2000 };
@@ -76,6 +77,8 @@ static void revert_now(struct admin_call *c)
     if (!v)
         return;
     bool is_found = previous_find(v, &c->request, &value);
+    if (is_found && strcmp(arg(c, "name"), "queue.srs") == 0)
+        value = srs_setting_without_exposed(c->host->services->replication, value);
     bool is_usable =
         is_found && secret_open_words(c->host->services->replication, arg(c, "name"), "password=", value, &open) == 0;
     if (is_usable)

@@ -39,6 +39,12 @@ int srs_setting_open(struct replication *r, struct store_view *v, struct srs_set
     return s_r->secret.n > 0 && (is_auto || s_r->domain.n > 0) ? 0 : ERR_NOTFOUND;
 }
 
+struct slice srs_setting_without_exposed(struct replication *r, struct slice stored)
+{
+    struct slice word = srs_setting_word(stored);
+    return secret_has_current_key(r, slice_from(stored, word.n + sizeof key - 1)) ? stored : word;
+}
+
 bool srs_setting_stays(struct replication *r, struct store_view *v, struct slice value)
 {
     struct slice stored;
@@ -46,8 +52,7 @@ bool srs_setting_stays(struct replication *r, struct store_view *v, struct slice
 
     if (store_setting_get(v, slice_str(name), &stored) || !slice_ieq(srs_setting_word(stored), slice_trim(value)))
         return false;
-    struct slice sealed = slice_from(stored, srs_setting_word(stored).n + sizeof key - 1);
-    bool stays = srs_setting_open(r, v, &s) == 0 && secret_has_current_key(r, sealed);
+    bool stays = srs_setting_open(r, v, &s) == 0 && srs_setting_without_exposed(r, stored).n == stored.n;
     buf_wipe(&s.text);
     return stays;
 }

@@ -27,6 +27,8 @@ int srs_setting_open(struct replication *r, struct store_view *v, struct srs_set
 /* Does setting queue.srs to `value` keep the stored secret? It does if the value repeats the stored word, unless the secret cannot be
  * decrypted or predates `mailctl cluster renew` and so may be exposed. */
 bool srs_setting_stays(struct replication *r, struct store_view *v, struct slice value);
+/* A stored value, without its secret if that predates `mailctl cluster renew`. */
+struct slice srs_setting_without_exposed(struct replication *r, struct slice stored);
 /* The first word of a value. */
 struct slice srs_setting_word(struct slice value);
 /* domain: in any case, as A-labels or U-labels. */

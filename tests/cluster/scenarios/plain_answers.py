@@ -66,6 +66,18 @@ def reverts(cluster, node):
     check(len(rows) == 9 and [c["previous"] for c in rows] == ["", *(c["command"].split()[-1] for c in rows[:-1])], f"at once: {rows}")
     node.ctl("audit", "verify")
 
+    def srs_secret_returns(*meanwhile):
+        node.ctl("settings", "set", "queue.srs", "auto")
+        stored = ask(node, "settings", "set", "queue.srs", "off")["previous"]
+        if meanwhile:
+            node.ctl(*meanwhile)
+        revert("queue.srs", changes("queue.srs")[-1], "--yes")
+        reverted = ask(node, "settings", "get", "queue.srs")["value"]
+        check(reverted.startswith("auto password=sealed:"), f"queue.srs is {reverted}")
+        return reverted == stored
+    check(srs_secret_returns(), "a revert loses the SRS secret")
+    check(not srs_secret_returns("cluster", "renew"), "a revert restores an SRS secret that may be exposed")
+
 
 def mta_sts(node, dns):
     def notes(value):
