@@ -8,6 +8,7 @@
 #include "store/conditions.h"
 #include "store/hidden.h"
 #include "store/migration.h"
+#include "store/safe_defaults.h"
 #include "store/tables/attribute_schema.h"
 #include "store/user_changes.h"
 #include "store/apply/mirror_state.h"
@@ -156,12 +157,17 @@ static struct account *account_named(struct store *s, const char *given, Merlion
     return a;
 }
 
+/* A new password is a reset, which also ends the app passwords: whoever had the old password may have made them. The exceptions are a
+ * new hash of the same password (password_was), and a change by a user who keeps their devices (keep_login without has_locked). */
 static void password_set(struct store *s, struct account *a, const Merlion__UserSet *u)
 {
     if (!u->password[0])
         return;
     a->r.password = arena_copy(&s->batch_arena, slice_str(u->password));
     a->barred = a->barred || !u->password_was[0];
+    bool keeps_devices = u->keep_login && !u->has_locked;
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && !u->password_was[0] && !keeps_devices)
+        batch_attribute_set(s, owner_account(a->id), SLICE_LITERAL("app-passwords"), SLICE_LITERAL(""));
 }
 
 static void lock_set(struct store *s, struct account *a, const Merlion__UserSet *u)

@@ -1,15 +1,17 @@
-/* Attributes in the model (plan.attributes). Names are digits, and values one letter. */
+/* Attributes in the model (plan.attributes). Names are digits or "app-passwords", and values one letter. */
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
 #include "store/attributes.h"
+#include "store/safe_defaults.h"
 
 enum { CLUSTER, DOMAINS, ALIASES = DOMAINS + 2, FIRST_ACCOUNT = ALIASES + 2, OWNERS = FIRST_ACCOUNT + MODEL_ACCOUNTS };
+enum { APP_PASSWORDS = MODEL_ATTRIBUTES, VALUES };
 static const char *const names[FIRST_ACCOUNT] = {"", "a0.test", "a1.test", "a0@sim.test", "a1@sim.test"};
 
 static struct owner {
-    bool exists;                      /* of domains and aliases */
-    uint8_t values[MODEL_ATTRIBUTES]; /* 0: not set */
+    bool exists;            /* of domains and aliases */
+    uint8_t values[VALUES]; /* 0: not set */
 } owners[OWNERS];
 
 /* NULL: a domain or alias of another part of the simulation. */
@@ -33,9 +35,14 @@ static uint8_t letter(ProtobufCBinaryData value)
     return value.len ? value.data[0] : 0;
 }
 
+static unsigned index_of(const uint8_t *name)
+{
+    return name[0] == 'a' ? APP_PASSWORDS : (unsigned)(name[0] - '0');
+}
+
 static uint8_t *value_of(const Merlion__AttributeChange *c)
 {
-    return &owner_of(c->owner)->values[c->name.data[0] - '0'];
+    return &owner_of(c->owner)->values[index_of(c->name.data)];
 }
 
 static int change_status(const Merlion__AttributesSet *set, size_t i)
@@ -86,11 +93,21 @@ static void owner_remove(const struct run *run, const char *name)
     *o = (struct owner){0};
 }
 
+static void password_set(const struct run *run)
+{
+    const Merlion__UserSet *u = run->c->user_set;
+    bool is_reset = u->password[0] && !u->password_was[0] && !u->keep_login;
+    if (is_reset && run->r->status == 0 && check_format() >= STORE_FORMAT_SAFE_DEFAULTS)
+        owners[FIRST_ACCOUNT + (model_account(run->r->id) - model.accounts)].values[APP_PASSWORDS] = 0;
+}
+
 void model_attributes_run(const struct run *run)
 {
     const Merlion__Command *c = run->c;
     if (c->op_case == MERLION__COMMAND__OP_ATTRIBUTES_SET)
         attributes_set(run);
+    else if (c->op_case == MERLION__COMMAND__OP_USER_SET)
+        password_set(run);
     else if (c->op_case == MERLION__COMMAND__OP_DOMAIN_ADD)
         owner_add(run, c->domain_add->name, c->domain_add->attributes, c->domain_add->n_attributes);
     else if (c->op_case == MERLION__COMMAND__OP_ALIAS_ADD)
@@ -112,17 +129,17 @@ static struct attribute_owner owner_at(unsigned i)
 
 static bool value_note(void *values, struct slice name, struct slice value)
 {
-    ((uint8_t *)values)[name.p[0] - '0'] = value.p[0];
+    ((uint8_t *)values)[index_of(name.p)] = value.p[0];
     return true;
 }
 
 void check_attributes_same(struct store_view *v)
 {
     for (unsigned i = 0; i < FIRST_ACCOUNT + model.account_n; i++) {
-        uint8_t have[MODEL_ATTRIBUTES] = {0};
+        uint8_t have[VALUES] = {0};
         uint32_t count = 0;
         store_attribute_each(v, owner_at(i), SLICE_LITERAL(""), SLICE_LITERAL(""), value_note, have);
-        for (unsigned k = 0; k < MODEL_ATTRIBUTES; k++)
+        for (unsigned k = 0; k < VALUES; k++)
             count += owners[i].values[k] != 0;
         if (memcmp(have, owners[i].values, sizeof have) != 0 || store_attribute_count(v, owner_at(i)) != count)
             sim_fail(&sim_counts.lost, "host %u: the attributes of owner %u are not those of the log",

@@ -4,6 +4,8 @@
 
 #include "store/attributes.h"
 
+#include <stdio.h>
+
 enum { CHANGES_MAX = 4 };
 
 static char *domain_draw(void)
@@ -110,13 +112,45 @@ static void owner_remove(struct client *c)
     fenced_propose(c, &command);
 }
 
+static void app_password_add(struct client *c)
+{
+    struct arena arena = {0};
+    Merlion__Command command;
+    attributes_command_add(&arena, attributes_command(&arena, &command),
+                           owner_account(model.accounts[sim_below(model.account_n)].id), slice_str("app-passwords"),
+                           slice_str("x"));
+    client_propose(c, &command, NULL);
+    arena_close(&arena);
+}
+
+/* A reset, a rehash, or a change by a user who keeps their devices. The hash is always the same. */
+static void password_set(struct client *c)
+{
+    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__UserSet op = MERLION__USER_SET__INIT;
+    char address[64];
+    uint64_t kind = sim_below(3);
+    snprintf(address, sizeof address, "%s", model.accounts[sim_below(model.account_n)].address);
+    op.address = address;
+    op.password = "none";
+    op.password_was = kind == 1 ? "none" : "";
+    op.keep_login = kind == 2;
+    command.op_case = MERLION__COMMAND__OP_USER_SET;
+    command.user_set = &op;
+    client_propose(c, &command, NULL);
+}
+
 void client_attributes(struct client *c)
 {
-    uint64_t roll = sim_below(10);
+    uint64_t roll = sim_below(13);
     if (roll < 7)
         changes_propose(c);
     else if (roll < 9)
         owner_add(c);
-    else
+    else if (roll < 10)
         owner_remove(c);
+    else if (roll < 11)
+        app_password_add(c);
+    else
+        password_set(c);
 }
