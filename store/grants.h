@@ -49,6 +49,13 @@ struct token_record {
         maker; /* the account that made it, directly or through another token; or 0. Needs STORE_FORMAT_ADMISSION */
 };
 
+/* Begins token_record.created_by of a token that is for a program, although a user has made it. Releases before 0.9.0 only show it. */
+#define TOKEN_PROGRAM_MARK "program:"
+static inline bool token_has_program_mark(const struct token_record *t)
+{
+    return slice_eq(slice_first(t->created_by, strlen(TOKEN_PROGRAM_MARK)), SLICE_LITERAL(TOKEN_PROGRAM_MARK));
+}
+
 void token_record_encode(const struct token_record *t, struct buf *out);
 /* The slices point into `stored`. */
 bool token_record_decode(struct slice stored, struct token_record *t_r);

@@ -3,6 +3,7 @@
 #include "store/account/sections.h"
 #include "store/apply/attribute_state.h"
 #include "store/grants.h"
+#include "store/safe_defaults.h"
 
 static struct slice domain_id_of(const struct mirror_place *p)
 {
@@ -69,7 +70,11 @@ bool token_export(const struct mirror_place *p, struct slice value, struct buf *
     const struct grant_scope scope = grant_scope_of(t.grant, domain_id_of(p));
     if (!grant_is_only_there(scope))
         return false;
+    const bool is_personal = t.maker && !token_has_program_mark(&t);
     t.maker = colleague_global(p, t.maker);
+    /* Without its maker, a person's token could pass for a program's. */
+    if (is_personal && !t.maker && !place_is_target(p) && store_view_format(p->view) >= STORE_FORMAT_SAFE_DEFAULTS)
+        t.expires_ms = t.created_ms;
     t.grant = scope.role;
     token_record_encode(&t, out);
     return true;

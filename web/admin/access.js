@@ -60,7 +60,7 @@ function rolesCard() {
     const revoke = (/** @type {string} */ address) => destroy({
       title: `Revoke the role of ${address}?`,
       description: address === session().address ? "This is your own role. You lose access to this console at once. If you are the last administrator, only mailctl on a node can appoint another."
-        : "The user keeps their mail and self-service. API tokens that they created stay valid.",
+        : "The user keeps their mail and self-service. Their personal API tokens end for good.",
       submit: "Revoke role",
       action: () => call("role revoke", { address }),
       done: "Revoked the role.",
@@ -86,6 +86,8 @@ async function addToken(reload) {
     fields: [
       { name: "name", label: "Name", required: true, help: "What the token is for. The audit log shows this name." },
       ...roleFields({}),
+      { name: "program", label: "For a program", type: "checkbox",
+        help: "It then outlives your role and account. A personal token is paused by your lock, and ends with your role." },
       { name: "expires", label: "Expires", type: "select", value: "90d",
         options: [["1d", "In a day"], ["30d", "In 30 days"], ["90d", "In 90 days"], ["365d", "In a year"], ["never", "Never"]] },
     ],
@@ -108,12 +110,24 @@ function tokensCard() {
       action: () => call("token remove", { name }),
       done: "Revoked the token.",
     }, reload);
+    const handOver = (/** @type {string} */ name) => destroy({
+      title: `Make ${name} a program's token?`,
+      description: "It keeps its secret, and no longer stops with the lock, role or account of the user who created it.",
+      submit: "Make it a program's",
+      action: () => call("token set", { name, program: true }),
+      done: "The token is now a program's.",
+    }, reload);
     return table("API tokens", [
       { title: "Name", cell: token => twoLines(token.name, token.created_by && `Created by ${token.created_by}`) },
+      { title: "For", cell: token => [token.kind === "program" ? "A program" : token.owner ?? muted("A former user"), " ",
+        token.state === "paused" && badge("Paused", "warning"), token.state === "ended" && badge("Ended", "warning")] },
       ...ROLE_COLUMNS,
       { title: "Expires", kind: "nowrap", cell: token => token.state === "expired" ? badge("Expired", "warning") : time(token.expires_ms) || muted("Never") },
-      { title: "Actions", kind: "actions", cell: ({ name }) =>
-        can("token remove") && button("Revoke", () => revoke(name), { small: true, label: `Revoke the token ${name}` }) },
+      { title: "Actions", kind: "actions", cell: ({ name, kind, state }) => [
+        can("token set") && kind === "personal" && state !== "ended" &&
+          button("For a program", () => handOver(name), { small: true, label: `Make ${name} a program's token` }),
+        can("token remove") && button("Revoke", () => revoke(name), { small: true, label: `Revoke the token ${name}` }),
+      ] },
     ], (await call("token list")).tokens, empty("No API tokens"));
   });
   const actions = can("token add") && button("Create token", () => addToken(area.reload), { small: true });

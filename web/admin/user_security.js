@@ -35,13 +35,13 @@ async function changePassword(address, reload) {
   /** @type {Api.Result<"user passwd"> | undefined} */
   const result = await formDialog({
     title: `Set the password of ${address}`,
-    description: "This closes the user's sessions.",
+    description: "This closes the user's sessions, and revokes their app passwords.",
     fields: NEW_PASSWORD_FIELDS,
     submit: "Set password",
     onSubmit: values => call("user passwd", { address, ...values }),
   });
   const valid = result?.still_valid ? credentialNames(result.still_valid) : [];
-  await report(result && { ...result, notes: result.unreached.length || result.one_zone ? result.notes : [] }, "Changed the password.", () => {});
+  await report(result && { ...result, notes: result.unreached.length || result.one_zone ? result.notes : [] }, "Changed the password.", reload);
   if (valid.length)
     await destroy({
       title: "Revoke the user's other credentials?",

@@ -173,7 +173,8 @@ static void user_invite(struct admin_call *c)
 #define LINK_ABOUT \
     "Merlion does not send the link: pass it on yourself. It works once. A password change, a lock, a change of the " \
     "user's role, a suspension, a restore or a newer link makes it void. A link that was made in the console also " \
-    "needs its maker to keep their login and role. One that an API token made ends when the token is revoked."
+    "needs its maker to keep their login and role. One that an API token made is paused and revoked with the token. " \
+    "It works only from the networks that the user may log in from."
 #define LINK_RESULT "{address, id?:int, url:string|null, path, expires_ms:int}"
 
 ADMIN_OPERATION(user_invite, 660, user_invite,
@@ -196,7 +197,8 @@ ADMIN_OPERATION(user_reset_link, 670, user_reset_link,
     .name = "user reset-link",
     .barrier = BARRIER_REQUIRED,
     .summary = "Print a link with which a user sets a new password",
-    .about = "The present password works until the link is used. The second factor and app passwords stay.\n\n" LINK_ABOUT,
+    .about = "The present password works until the link is used. Then the app passwords end too; the second factor "
+             "stays.\n\n" LINK_ABOUT,
     .manual = "guide/self-service.md",
     .examples = "mailctl user reset-link ann@example.org\n",
     .args = {ADDRESS_ARG, LINK_EXPIRES_ARG("24h")},

@@ -189,7 +189,8 @@ static bool token_visit(void *arg, struct slice key, struct slice stored)
     struct search *s = arg;
     struct token_record t;
     return !token_record_decode(stored, &t) || token_maker(s->v, &t) != s->account.id ||
-           add(s, "token", slice_from(key, strlen(TOKEN_PREFIX)), NO_DETAIL, "stays");
+           add(s, "token", slice_from(key, strlen(TOKEN_PREFIX)), NO_DETAIL,
+               token_follows_maker(s->v, &t) ? "removed" : "stays");
 }
 
 static bool group_share_visit(void *arg, const struct group_share *share)

@@ -30,6 +30,7 @@ static const struct {
     {"send-as-given", NULL, {"send-as-given", "Others can no longer send as the user", "member", "members"}},
     {"send-as-received", NULL, {"send-as-received", "The right to send as others ends", "address", "addresses"}},
     {"role", NULL, {"role-revoked", "The user's role ends", "role", "roles"}},
+    {"token", "removed", {"token-ended", "Personal API tokens end for good", "token", "tokens"}},
     {"token", NULL, {"token-stays", "API tokens that the user has made stay valid", "token", "tokens"}},
     {"script", NULL, {"script-stays", "Sieve scripts keep the address", "owner", "owners"}},
     {NULL, "stays", {"reference-stays", "The address stays, and passes to its next owner", "place", "places"}},

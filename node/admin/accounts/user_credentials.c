@@ -25,7 +25,8 @@ struct token_search {
     struct store_view *v;
     uint64_t maker;
     int64_t now_ms;
-    bool expired_too;            /* the links that they made still work */
+    bool expired_too; /* and those that have ended; the links that an expired token made still work */
+    bool unless_paused;
     json_t *names;               /* may be NULL */
     Merlion__AttributesSet *set; /* gets their removals; may be NULL */
     struct arena *arena;
@@ -36,8 +37,11 @@ static bool token_see(void *arg, struct slice key, struct slice stored)
 {
     struct token_search *s = arg;
     struct token_record t;
-    if (!token_record_decode(stored, &t) || (!s->expired_too && token_record_expired(&t, s->now_ms)) ||
-        token_maker(s->v, &t) != s->maker)
+    if (!token_record_decode(stored, &t) || token_maker(s->v, &t) != s->maker)
+        return true;
+    enum token_standing standing = token_standing(s->v, &t);
+    if ((!s->expired_too && (standing == TOKEN_ENDED || token_record_expired(&t, s->now_ms))) ||
+        (s->unless_paused && standing == TOKEN_PAUSED))
         return true;
     if (s->names)
         json_array_append_new(s->names, admin_text(slice_from(key, strlen(TOKEN_PREFIX))));
@@ -77,7 +81,8 @@ static unsigned suspended_search(struct token_search s)
 
 /* ---- what is valid ---- */
 
-json_t *user_credentials_describe(const struct admin_call *c, struct store_view *v, const struct store_account *a)
+static json_t *describe(const struct admin_call *c, struct store_view *v, const struct store_account *a,
+                        bool unless_paused)
 {
     struct app_passwords list;
     json_t *passwords = json_array();
@@ -86,10 +91,16 @@ json_t *user_credentials_describe(const struct admin_call *c, struct store_view 
     for (const struct app_password *p = list.all; p < list.all + list.n; p++)
         if (!app_password_expired(p, (uint32_t)(admin_now_ms(c) / 1000)))
             json_array_append_new(passwords, admin_text(slice_str(p->name)));
-    unsigned n =
-        tokens_search(c, (struct token_search){.v = v, .maker = a->id, .names = manages_tokens(c) ? tokens : NULL});
+    unsigned n = tokens_search(
+        c, (struct token_search){
+               .v = v, .maker = a->id, .unless_paused = unless_paused, .names = manages_tokens(c) ? tokens : NULL});
     return json_pack("{s:o, s:b, s:o, s:o}", "app_passwords", passwords, "oauth_tokens", account_has_provider(v, a),
                      "api_tokens", tokens, "other_api_tokens", number(manages_tokens(c) ? 0 : n));
+}
+
+json_t *user_credentials_describe(const struct admin_call *c, struct store_view *v, const struct store_account *a)
+{
+    return describe(c, v, a, false);
 }
 
 json_t *user_credentials_revocable(const struct admin_call *c, struct store_view *v, const struct store_account *a)
@@ -126,23 +137,27 @@ static void report(struct admin_call *c, json_t *data, bool only_api_tokens)
     if (!v)
         return;
     bool found = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
-    json_t *valid = found ? user_credentials_describe(c, v, &a) : NULL;
+    json_t *valid = found ? describe(c, v, &a, only_api_tokens) : NULL;
     if (!valid)
         return;
     if (only_api_tokens)
         json_object_update_new(valid, json_pack("{s:[], s:b}", "app_passwords", "oauth_tokens", false));
     credentials_word(valid, &text);
     json_object_set_new(data, "still_valid", valid);
-    if (buf_len(&text))
-        json_object_set_new(
-            data, "notes",
-            json_pack("[o, o]", json_sprintf("Still valid:%.*s.", (int)buf_len(&text) - 1, buf_slice(&text).p + 1),
-                      json_sprintf("To revoke them, run: mailctl user credentials revoke %s", address)));
+    if (buf_len(&text)) {
+        admin_note(data, json_sprintf("Still valid:%.*s.", (int)buf_len(&text) - 1, buf_slice(&text).p + 1));
+        admin_note(data, json_sprintf("To revoke them, run: mailctl user credentials revoke %s", address));
+    }
     buf_close(&text);
 }
 
 void user_credentials_report(struct admin_call *c, json_t *data)
 {
+    struct buf text = {0};
+    names_append(&text, "Revoked the app passwords ", json_object_get(data, "revoked_app_passwords"));
+    if (buf_len(&text))
+        admin_note(data, json_sprintf("%.*s. Each device needs a new one.", (int)buf_len(&text), buf_slice(&text).p));
+    buf_close(&text);
     report(c, data, false);
 }
 
@@ -218,7 +233,7 @@ ADMIN_OPERATION(user_credentials_list, 401, user_credentials_list,
     .looks = true,
     .summary = "List what gives access to a user's account besides the password",
     .about = "Lists the user's app passwords and the API tokens that the user has made, and says whether the domain "
-             "accepts OAuth tokens. A new password ends none of them.\n\n"
+             "accepts OAuth tokens. Of these, a password reset ends only the app passwords.\n\n"
              "Only administrators see the names of API tokens. Others get their number (JSON: `other_api_tokens`).",
     .manual = "guide/security.md",
     .examples = "mailctl user credentials list ann@example.org\n",

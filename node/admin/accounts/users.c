@@ -20,6 +20,7 @@
 #include "node/identity/auth/session_credential.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/invisible.h"
+#include "store/safe_defaults.h"
 
 #include <stdio.h>
 
@@ -191,11 +192,28 @@ static bool password_is_local(struct admin_call *c)
     return !external;
 }
 
+/* For the result. The store removes them together with the old password. */
+static void revoked_app_passwords_find(struct admin_call *c)
+{
+    struct store_account a;
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v || store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS ||
+        store_account_find(v, admin_lower(arg(c, "address"), address), &a) != 0)
+        return;
+    json_t *valid = user_credentials_describe(c, v, &a);
+    json_object_set(admin_result(c), "revoked_app_passwords", json_object_get(valid, "app_passwords"));
+    json_decref(valid);
+}
+
 static void user_passwd_now(struct admin_call *c)
 {
     COMMAND(UserSet, user_set, USER_SET);
     op.address = arg(c, "address");
     op.password = c->password;
+    op.keep_login = admin_arg_bool(&c->request, "keep_devices");
+    if (!op.keep_login)
+        revoked_app_passwords_find(c);
     c->after = user_credentials_report;
     c->finish = admin_confirm_on_all;
     admin_propose(c, &command, "address", "see: mailctl user list");
@@ -398,7 +416,8 @@ ADMIN_OPERATION(user_passwd, 400, user_passwd,
     .name = "user passwd",
     .zones = ZONE_NEED_ONE,
     .summary = "Change a user's password",
-    .about = "Takes effect on all nodes immediately, and closes the user's sessions. App passwords, OAuth "
+    .about = "Takes effect on all nodes immediately, and closes the user's sessions. It also revokes the user's app "
+             "passwords, which an intruder may have made with the old password (JSON: `revoked_app_passwords`). OAuth "
              "tokens and the user's API tokens keep working: the output names them (JSON: `still_valid`), and `mailctl "
              "user credentials revoke` revokes them. For a stolen account, use `mailctl user secure`.\n\n"
              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
@@ -407,9 +426,10 @@ ADMIN_OPERATION(user_passwd, 400, user_passwd,
     .args = {ADDRESS_ARG,
              {"password", ADMIN_PASSWORD, .required = true,
               .help = "prompted for, or read from standard input with --password-stdin"},
-             {"password_hash", ADMIN_BOOL, .help = "the input is a password hash: see `mailctl user add --help`"}},
+             {"password_hash", ADMIN_BOOL, .help = "the input is a password hash: see `mailctl user add --help`"},
+             {"keep_devices", ADMIN_BOOL, .inner = true, .help = "users who change their own password may keep their app passwords"}},
     .done = "Changed the password of %s.\n",
-    .route = {"PUT", "/users/{address}/password", "{" USER_FIELDS ", " STILL_VALID ", " UNREACHED "}"},
+    .route = {"PUT", "/users/{address}/password", "{" USER_FIELDS ", revoked_app_passwords?:[string], " STILL_VALID ", " UNREACHED "}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "password"})
 
 ADMIN_OPERATION(user_lock, 470, user_lock,
@@ -427,7 +447,8 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
              "suspended in the same way automatically (see the setting `filter.stop_after`). `mailctl user unlock` "
              "undoes any lock. A new lock replaces the old one; the output says if that was stricter (JSON: "
              "`replaced_state`).\n\n"
-             "API tokens that the user has made keep working; the output names them (JSON: `still_valid`).\n\n"
+             "The user's personal API tokens are paused. Those that the user has made for programs keep working; the "
+             "output names them (JSON: `still_valid`).\n\n"
              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
              "(JSON: `unreached`). The exit status is still 0.",
     .manual = "guide/security.md",

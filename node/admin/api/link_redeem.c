@@ -177,8 +177,11 @@ static int redemption_plan(struct redemption *x, struct store_view *v, struct er
 {
     struct link link;
     struct slice secret = slice_str(api_string(x->request, "secret"));
-    if (link_find(v, secret, replication_clock_ms(x->services->replication), &link) ||
-        (link.kind == LINK_ADMINISTRATOR && !(x->request->call->surfaces & HTTP_SURFACE_ADMIN)))
+    int rc = link_find(v, secret, slice_str(x->request->call->client), replication_clock_ms(x->services->replication),
+                       &link);
+    if (rc == ERR_DENIED)
+        return err_set(e, rc, "your account cannot be used from this network: open the link from one that is allowed");
+    if (rc || (link.kind == LINK_ADMINISTRATOR && !(x->request->call->surfaces & HTTP_SURFACE_ADMIN)))
         return ERR_NOTFOUND;
     x->kind = link.kind;
     x->account = link.account.id;

@@ -62,13 +62,18 @@ static void session_end(struct api_coroutine *co)
 #define STRING "{'type':'string'}"
 #define SECRET "{'type':'string','format':'password'}"
 #define CODE "'code':{'type':'string','description':'a TOTP code or a recovery code, if the user has a second factor'}"
+#define DEVICES                                                                                                        \
+    "'app_passwords':{'enum':['keep','revoke'],'description':'whether the devices that have an app password stay "     \
+    "logged in (default: keep); ask the user'}"
+#define DEVICES_KEPT                                                                                                   \
+    "'app_passwords':{'type':'array','items':" STRING ",'description':'after a new password: those that still work'}"
 
 static const char session_schema[] =
     "{'type':'object','required':['name','role','domains','fresh','login','operations'],'properties':{"
     "'id':" STRING ",'address':" STRING ",'name':" STRING ",'role':" STRING ",'csrf':" STRING ","
     "'domains':{'type':['array','null'],'items':" STRING "},'fresh':{'type':'boolean'},'totp':{'type':'boolean'},"
-    "'totp_required':{'type':'boolean'},'must_enroll':{'type':'boolean'},'one_zone':{'type':'boolean'},"
-    "'password':{'enum':['local','directory']},'login':{'enum':['password','oidc','token']},"
+    "'totp_required':{'type':'boolean'},'must_enroll':{'type':'boolean'},'one_zone':{'type':'boolean'}," DEVICES_KEPT
+    ",'password':{'enum':['local','directory']},'login':{'enum':['password','oidc','token']},"
     "'operations':{'type':'object','additionalProperties':{'type':'object','required':['method','path'],"
     "'properties':{'method':" STRING ",'path':" STRING ",'preview':{'type':'boolean'}}}}}}";
 
@@ -106,7 +111,7 @@ const struct api_endpoint api_session_endpoints[] = {
      .path = "/session/password",
      .summary = "Change the password of the user who is logged in, and end their other logins",
      .request_schema = "{'type':'object','required':['current','password'],'properties':{"
-                       "'current':" SECRET ",'password':" SECRET "," CODE "}}",
+                       "'current':" SECRET ",'password':" SECRET "," CODE "," DEVICES "}}",
      .response_schema = session_schema,
      .steps = session_password},
     {.name = "session oidc",
@@ -130,9 +135,9 @@ const struct api_endpoint api_session_endpoints[] = {
      .anonymous = true,
      .takes_form = true,
      .request_schema = "{'type':'object','required':['address','current','password'],'properties':{"
-                       "'address':" STRING ",'current':" SECRET ",'password':" SECRET "," CODE "}}",
-     .response_schema =
-         "{'type':'object','required':['address'],'properties':{'address':" STRING ",'one_zone':{'type':'boolean'}}}",
+                       "'address':" STRING ",'current':" SECRET ",'password':" SECRET "," CODE "," DEVICES "}}",
+     .response_schema = "{'type':'object','required':['address'],'properties':{'address':" STRING "," DEVICES_KEPT
+                        ",'one_zone':{'type':'boolean'}}}",
      .steps = session_password_form},
     {0},
 };

@@ -77,6 +77,8 @@ void session_respond(struct api_request *r, const struct session_flow *f);
 
 void session_password(struct api_coroutine *co); /* session_password.c */
 void session_password_form(struct api_coroutine *co);
+/* Adds what a change of the password has to say, if the flow has made one: the app passwords that remain, and "one_zone". */
+void session_password_outcome_add(const struct session_flow *f, json_t *answer);
 void session_oidc(struct api_coroutine *co); /* session_oidc.c */
 void session_oidc_callback(struct api_coroutine *co);
 

@@ -88,8 +88,10 @@ void session_unavailable(struct api_request *r)
 
 static void token_refuse(struct api_request *r)
 {
-    session_unauthorized(r, "denied", "see: mailctl token list",
-                         "the token is unknown, revoked or expired, or its domain is suspended");
+    session_unauthorized(
+        r, "denied", "see: mailctl token list",
+        "the token is unknown, revoked or expired, its domain is suspended, or its owner is locked, is "
+        "no longer an administrator, or may not log in from this network");
 }
 
 static void csrf_refuse(struct api_request *r)
@@ -160,7 +162,7 @@ static int principal_read(const struct api_request *r, struct principal *p_r, st
     if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
         return ERR_UNAVAILABLE;
     if (bearer_read(r->call, &token)) {
-        rc = principal_of_token(v, token, now_ms(r), p_r);
+        rc = principal_of_token(v, token, slice_str(r->call->client), now_ms(r), p_r);
     } else {
         uint64_t account = cookie_login_find(r->call, v, now_ms(r), login_r);
         rc = account ? session_principal(r, v, account, login_r, p_r) : ERR_DENIED;

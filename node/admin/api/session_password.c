@@ -26,6 +26,11 @@ static void directory_refuse(struct api_request *r)
                 "this password is kept in your organization's directory, and cannot be changed here");
 }
 
+static bool revokes_devices(const struct api_request *r)
+{
+    return slice_eq(slice_str(api_string(r, "app_passwords")), SLICE_LITERAL("revoke"));
+}
+
 /* The role `user` may not run the operation, which does not ask for the current password. False: the request has ended. */
 static bool password_set(struct session_flow *f)
 {
@@ -38,6 +43,7 @@ static bool password_set(struct session_flow *f)
     struct admin_request request = {.verb = admin_verb_find("user passwd"),
                                     .args = json_pack("{s:o, s:o}", "address", admin_text(slice_str(f->check.address)),
                                                       "password", json_string_nocheck(api_string(r, "password")))};
+    json_object_set_new(request.args, "keep_devices", json_boolean(!revokes_devices(r)));
     f->co->client.self_service = true;
     snprintf(actor.name, sizeof actor.name, "%.*s", (int)sizeof actor.name - 1, f->check.address);
     int rc = api_call_as(f->co, &actor, &request);
@@ -51,10 +57,23 @@ static bool password_set(struct session_flow *f)
 /* False: the request has ended. */
 static bool new_password_given(struct api_request *r)
 {
-    bool given = api_string(r, "password") != NULL;
-    if (!given)
+    if (!api_string(r, "password"))
         api_problem(r, 400, "invalid", NULL, "\"password\" is required, as a string");
-    return given;
+    else if (json_object_get(r->args, "app_passwords") && !revokes_devices(r) &&
+             !slice_eq(slice_str(api_string(r, "app_passwords")), SLICE_LITERAL("keep")))
+        api_problem(r, 400, "invalid", NULL, "\"app_passwords\" must be \"keep\" or \"revoke\"");
+    else
+        return true;
+    return false;
+}
+
+void session_password_outcome_add(const struct session_flow *f, json_t *answer)
+{
+    if (f->one_zone)
+        json_object_set_new(answer, "one_zone", json_true());
+    if (f->password_changed)
+        json_object_set(answer, "app_passwords",
+                        json_object_get(json_object_get(f->co->data, "still_valid"), "app_passwords"));
 }
 
 void session_password(struct api_coroutine *co)
@@ -81,7 +100,6 @@ void session_password_form(struct api_coroutine *co)
         !session_credentials_check(f, api_string(r, "address"), "current", true) || !password_set(f))
         return;
     json_t *answer = json_pack("{s:o}", "address", admin_text(slice_str(f->check.address)));
-    if (f->one_zone)
-        json_object_set_new(answer, "one_zone", json_true());
+    session_password_outcome_add(f, answer);
     api_respond(r, 200, answer);
 }

@@ -1,9 +1,9 @@
 /* Roles in an accounts file: {"grant": ADDRESS, "role": ROLE, "domains": [...]}. The role "none" revokes. */
 #include "base/hash.h"
 #include "base/json.h"
-#include "node/identity/access/link_record.h"
 #include "node/identity/access/role_grant.h"
 #include "node/admin/bulk/apply_type.h"
+#include "node/admin/roles/role_change.h"
 
 #define WHAT "the role"
 
@@ -25,10 +25,8 @@ static void grant_build(const struct wanted_role *w, struct store_view *v, struc
 static Merlion__Command *set_command(const struct apply_change *change, struct store_view *v, struct arena *arena)
 {
     const struct wanted_role *w = change->data;
-    char key[ROLE_KEY_SIZE];
     struct store_account account;
     struct grant g;
-    struct buf value = {0};
     if (store_account_find(v, slice_str(change->subject), &account))
         return NULL;
     Merlion__Command *command = arena_alloc(arena, sizeof *command);
@@ -41,12 +39,8 @@ static Merlion__Command *set_command(const struct apply_change *change, struct s
                 d->id = (w->seed ^ checksum64(slice_str(d->name))) | 1;
                 domain_id_propose(arena, set, slice_str(d->name), d->id);
             }
-        grant_encode(&g, &value);
     }
-    attributes_command_add(arena, set, owner_cluster(), role_key(account.id, key), buf_slice(&value));
-    link_remove_propose(arena, set, account.id);
-    buf_close(&value);
-    return command;
+    return role_change_propose(v, arena, set, account.id, w->role.n ? &g : NULL) ? command : NULL;
 }
 
 /* g: NULL to revoke. */
@@ -58,6 +52,9 @@ static void change_add(struct apply *a, struct apply_change change, const struct
     change.verb = g ? "role grant" : "role revoke";
     change.command = set_command;
     change.data = w;
+    struct store_account account;
+    if (exists && store_account_find(a->preview.view, slice_str(change.subject), &account) == 0)
+        preview_tokens(&a->preview, &account, TOKENS_END);
     if (!g) {
         apply_change_add(a, &change, "- role %s", change.subject);
         return;

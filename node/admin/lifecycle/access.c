@@ -1,7 +1,7 @@
 /* The life cycle of a user's lock, credentials and API tokens. Main loop.
  *
- * A leaver's credentials are not changed: node/identity/auth/admission.c refuses a leaver, so an undo brings them all back. API tokens do not
- * depend on their maker's account. They move into its attributes, where they have no effect and are deleted with it. */
+ * A leaver's credentials are not changed: node/identity/auth/admission.c refuses a leaver, so an undo brings them all back. Their personal API
+ * tokens move into the account's attributes, where they have no effect and are deleted with it. */
 #include "base/json.h"
 #include "node/identity/access/credentials.h"
 #include "node/admin/accounts/user_credentials.h"
@@ -104,7 +104,7 @@ static bool token_suspend(void *arg, struct slice key, struct slice stored)
     struct lifecycle *l = m->leaver;
     struct token_record t;
     char name[sizeof LEAVER_TOKEN_PREFIX + TOKEN_KEY_SIZE];
-    if (!token_record_decode(stored, &t) || token_maker(l->view, &t) != l->account.id)
+    if (!token_record_decode(stored, &t) || !token_is_personal(&t) || token_maker(l->view, &t) != l->account.id)
         return true;
     Merlion__AttributesSet *set = token_command(m);
     snprintf(name, sizeof name, LEAVER_TOKEN_PREFIX "%.*s", (int)key.n, (const char *)key.p);

@@ -39,6 +39,12 @@ void preview_attribute(struct preview *p, const struct attribute_edit *edit);
 void preview_quota(struct preview *p, const struct store_account *a, uint64_t bytes, uint64_t messages);
 void preview_domain_quota(struct preview *p, struct slice domain, uint64_t bytes);
 
+/* ---- removals.c ---- */
+
+enum token_effect { TOKENS_PAUSE, TOKENS_END, TOKENS_CONFINED_TO_NETWORKS };
+/* Names the user's personal API tokens. */
+void preview_tokens(struct preview *p, const struct store_account *a, enum token_effect effect);
+
 /* ---- settings.c ---- */
 
 /* An empty value restores the default. */

@@ -1,6 +1,7 @@
 /* Previews of operations that remove or change a way to log in, or a name at which mail arrives. Compute threads. */
 #include "node/admin/common/attributes.h"
 #include "node/admin/preview/effects.h"
+#include "node/identity/access/credentials.h"
 #include "node/identity/auth/account_role.h"
 #include "node/identity/auth/admission.h"
 #include "node/identity/auth/app_password.h"
@@ -167,14 +168,56 @@ static void app_passwords_count(struct preview *p)
 }
 ADMIN_PREVIEW(app_passwords, app_passwords_count)
 
+struct token_walk {
+    struct preview *preview;
+    uint64_t owner;
+    const struct effect *effect;
+};
+
+static bool token_visit(void *arg, struct slice key, struct slice stored)
+{
+    const struct token_walk *w = arg;
+    struct preview *p = w->preview;
+    struct token_record t;
+    if (token_record_decode(stored, &t) && token_follows_maker(p->view, &t) && token_maker(p->view, &t) == w->owner &&
+        !token_record_expired(&t, p->now_ms))
+        preview_add(p, w->effect, slice_from(key, strlen(TOKEN_PREFIX)), 0, 0);
+    return true;
+}
+
+void preview_tokens(struct preview *p, const struct store_account *a, enum token_effect effect)
+{
+    static const struct effect effects[] = {
+        [TOKENS_PAUSE] = {"token-paused", "Personal API tokens are paused", "token", "tokens"},
+        [TOKENS_END] = {"token-ended", "Personal API tokens end for good", "token", "tokens"},
+        [TOKENS_CONFINED_TO_NETWORKS] = {"token-networks", "Personal API tokens are refused from other networks",
+                                         "token", "tokens"}};
+    /* Only administrators have personal tokens that work, and only they may learn the names. */
+    if (account_role(p->view, a->id) == ROLE_ADMINISTRATOR &&
+        (!p->principal || p->principal->role == ROLE_ADMINISTRATOR))
+        store_attribute_each(p->view, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_visit,
+                             &(struct token_walk){p, a->id, &effects[effect]});
+}
+
 static void role_count(struct preview *p)
 {
     static const struct effect e = {"role-revoked", "Access to the admin console ends", USERS};
     struct store_account a;
-    if (preview_account(p, "address", &a) && account_role(p->view, a.id) > ROLE_USER)
-        preview_add(p, &e, a.address, 0, 0);
+    if (!preview_account(p, "address", &a) || account_role(p->view, a.id) <= ROLE_USER)
+        return;
+    preview_add(p, &e, a.address, 0, 0);
+    preview_tokens(p, &a, TOKENS_END);
 }
 ADMIN_PREVIEW(role_removal, role_count)
+
+static void role_change_count(struct preview *p)
+{
+    struct store_account a;
+    if (preview_account(p, "address", &a) &&
+        admin_role_parse(admin_arg_string(p->request, "role")) != ROLE_ADMINISTRATOR)
+        preview_tokens(p, &a, TOKENS_END);
+}
+ADMIN_PREVIEW(role_change, role_change_count)
 
 /* It does not look the token up: a confined role must not learn the names of other tokens. */
 static void token_count(struct preview *p)

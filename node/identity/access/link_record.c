@@ -6,6 +6,7 @@
 #include "node/identity/access/credentials.h"
 #include "node/identity/access/role_grant.h"
 #include "node/identity/auth/routed_secret.h"
+#include "store/safe_defaults.h"
 
 #include <openssl/crypto.h>
 
@@ -100,7 +101,7 @@ static bool record_read(struct link *link, struct credential *c, struct slice *h
     return !r.failed && version >= RECORD_VERSION && version <= RECORD_BY_TOKEN;
 }
 
-int link_find(struct store_view *v, struct slice secret, int64_t now_ms, struct link *link_r)
+int link_find(struct store_view *v, struct slice secret, struct slice client, int64_t now_ms, struct link *link_r)
 {
     struct credential c = {.kind = CREDENTIAL_LINK};
     struct slice hash;
@@ -112,13 +113,26 @@ int link_find(struct store_view *v, struct slice secret, int64_t now_ms, struct 
         return ERR_NOTFOUND;
     struct token_record token;
     bool by_token = link_r->token.n > 0;
-    if (by_token && !token_get(v, link_r->token, &token))
+    if (by_token && (!token_get(v, link_r->token, &token) || token_standing(v, &token) != TOKEN_ACTIVE))
         return ERR_NOTFOUND;
     c.token_maker = by_token ? token_maker(v, &token) : 0;
     struct body_hash given =
         link_hash(v, secret, c.account ? &link_r->account : NULL, c.maker, by_token ? &token.hash : NULL);
-    bool valid = CRYPTO_memcmp(hash.p, given.b, hash.n) == 0 && credential_admit(v, &c, NULL, now_ms) == ADMITTED;
-    return valid ? 0 : ERR_NOTFOUND;
+    if (CRYPTO_memcmp(hash.p, given.b, hash.n) != 0)
+        return ERR_NOTFOUND;
+    if (store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS)
+        c.client = client;
+    enum admission verdict = credential_admit(v, &c, NULL, now_ms);
+    return verdict == ADMITTED ? 0 : verdict == DENIED_NETWORK ? ERR_DENIED : ERR_NOTFOUND;
+}
+
+bool link_is_pending(struct store_view *v, const struct store_account *account, int64_t now_ms)
+{
+    struct link link = {0};
+    struct credential c = {0};
+    struct slice hash;
+    (void)store_attribute_get(v, link_owner(account->id), SLICE_LITERAL(LINK_ATTRIBUTE), &link.stored);
+    return record_read(&link, &c, &hash) && now_ms < c.expires_ms;
 }
 
 bool link_invitation_is_unused(struct store_view *v, const struct store_account *account)

@@ -46,8 +46,11 @@ void link_generate(struct store_view *v, const struct link_request *r, char secr
 /* Adds the removal of the account's link, for a command that changes its role: the hash alone would match again once the former
  * role is back. */
 void link_remove_propose(struct arena *a, Merlion__AttributesSet *set, uint64_t account);
-/* 0, or ERR_NOTFOUND if the link is unknown, used, expired or void. The secret is compared in constant time. */
-int link_find(struct store_view *v, struct slice secret, int64_t now_ms, struct link *link_r);
+/* 0, ERR_NOTFOUND if the link is unknown, used, expired or void, or ERR_DENIED if its user may not log in to the web from the client's
+ * address. The secret is compared in constant time. */
+int link_find(struct store_view *v, struct slice secret, struct slice client, int64_t now_ms, struct link *link_r);
+/* Has the account a link that has not expired? */
+bool link_is_pending(struct store_view *v, const struct store_account *account, int64_t now_ms);
 /* Has the account an invitation, perhaps an expired one, and still the password that it had then? */
 bool link_invitation_is_unused(struct store_view *v, const struct store_account *account);
 

@@ -150,11 +150,10 @@ static enum admission link_admit(struct store_view *v, const struct store_accoun
     if (c->maker && (store_account_get(v, c->maker, &maker) != 0 || account_admit(v, &maker, NULL) != ADMITTED ||
                      c->issued_ms <= credentials_revoked_ms(v, c->maker)))
         return DENIED_REVOKED;
-    /* Like its token, a link outlives a lock or the removal of the token's maker. */
     return c->token_maker && c->issued_ms <= credentials_revoked_ms(v, c->token_maker) ? DENIED_REVOKED : ADMITTED;
 }
 
-/* A token outlives its maker, because programs depend on it. Billing may still read a suspended domain's usage. */
+/* Billing may still read a suspended domain's usage. */
 static enum admission api_token_admit(struct store_view *v, const struct credential *c)
 {
     for (unsigned i = 0; i < c->domain_n; i++)

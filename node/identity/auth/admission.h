@@ -31,7 +31,7 @@ enum credential_kind {
 /* A credential whose secret was right. Times are milliseconds since the epoch. */
 struct credential {
     enum credential_kind kind;
-    uint64_t account; /* 0 for an API token and the console link */
+    uint64_t account; /* 0 for a program's API token and the console link */
     /* credential_version when it was verified or made, or app_password_id. 0: it is not compared. */
     uint64_t version;
     int64_t issued_ms;             /* of an OAuth token or a link; 0: unknown */

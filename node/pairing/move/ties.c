@@ -1,6 +1,7 @@
 /* The preflight's list of what ties a domain to this cluster and its other domains. Calendar grants never cross domains. */
 #include "node/pairing/move/finding.h"
 
+#include "node/identity/access/credentials.h"
 #include "node/identity/references/places.h"
 #include "node/identity/auth/link_attribute.h"
 #include "node/core/settings/settings.h"
@@ -154,8 +155,13 @@ static bool token_visit(void *arg, struct slice name, struct slice stored)
     name = slice_from(name, strlen(TOKEN_PREFIX));
     if (scope.has_domain && scope.has_others)
         loss_add(s, "token", name, scope.role, "the token stays here, and cannot manage the domain");
-    if (store_account_get(s->view, t.maker, &maker) == 0 &&
-        (side_of(s, maker.address) == MOVES) != grant_is_only_there(scope))
+    if (store_account_get(s->view, token_maker(s->view, &t), &maker) != 0)
+        return true;
+    const bool maker_moves = side_of(s, maker.address) == MOVES;
+    if (token_follows_maker(s->view, &t) && (maker_moves || grant_is_only_there(scope)))
+        loss_add(s, "token", name, maker.address,
+                 "the token ends, unless it becomes a program's: mailctl token set NAME --program");
+    else if (maker_moves != grant_is_only_there(scope))
         loss_add(s, "token", name, maker.address,
                  "`user secure` and `user leave` of its creator no longer end the token");
     return true;

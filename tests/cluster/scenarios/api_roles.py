@@ -51,7 +51,8 @@ EXPECTED = {
     "pair revoke": ("", NO_NODE), "node jobs": ("", {}),
     "domain owner": ("A", {"domain": "none.example"}),
     "crash list": ("", {}), "crash show": ("", {"id": "none"}), "crash clear": ("", {"id": "none"}),
-    "token add": ("", {"name": "?"}), "token remove": ("", {"name": "none"}), "apply": ("", {"text": "?"}), "export": ("", {}),
+    "token add": ("", {"name": "?"}), "token set": ("", {"name": "none"}), "token remove": ("", {"name": "none"}),
+    "apply": ("", {"text": "?"}), "export": ("", {}),
 
     **{f"storage {verb}": ("", {}) for verb in ("status", "set", "test", "on", "off", "remove", "compact", "claim", "key export",
                                                 "key import", "key rotate", "backup status", "backup set", "backup resume",

@@ -139,6 +139,7 @@ def logins(api):
     for operation, key in (("token list", "tokens"), ("role list", "roles"), ("audit", "commands"), ("audit dump", "records")):
         rows(api, operation, key)
     api.call("audit verify")
+    api.call("token set", name="short", program=True)
     api.call("token remove", name="short")
     api.call("role revoke", **bob)
 

@@ -8,6 +8,7 @@
 #include "tests/unit/store/support_state.h"
 
 #define GRANT_BYTES "\1\10\0\0\0helpdesk\1\1\7\0\0\0\0\0\0\0\11\0\0\0a.example"
+#define CLIENT SLICE_LITERAL("192.0.2.1")
 enum { EXPIRES_MS = 5000 };
 
 static struct fx f;
@@ -93,14 +94,14 @@ static void only_the_exact_token_works_until_it_expires(void **state)
     assert_true(slice_eq(slice_from(buf_slice(&stored), 1 + BODY_HASH_SIZE),
                          SLICE_LITERAL("\1\0\0\0\0\0\0\0\x88\x13\0\0\0\0\0\0\4\0\0\0root" GRANT_BYTES)));
     attribute_put(owner_cluster(), token_key(SLICE_LITERAL("ci"), key), buf_slice(&stored));
-    assert_int_equal(principal_of_token(v, token, EXPIRES_MS - 1, &p), 0);
+    assert_int_equal(principal_of_token(v, token, CLIENT, EXPIRES_MS - 1, &p), 0);
     assert_string_equal(p.name, "token:ci");
     assert_true(p.role == ROLE_HELPDESK && p.confined && p.domain_n == 1 && !p.local && p.account == 0);
-    assert_int_equal(principal_of_token(v, token, EXPIRES_MS, &p), ERR_DENIED);
+    assert_int_equal(principal_of_token(v, token, CLIENT, EXPIRES_MS, &p), ERR_DENIED);
     for (size_t i = 0; i < token.n; i++) {
-        assert_int_equal(principal_of_token(v, slice_first(token, i), 0, &p), ERR_DENIED);
+        assert_int_equal(principal_of_token(v, slice_first(token, i), CLIENT, 0, &p), ERR_DENIED);
         text[i] ^= 1;
-        assert_int_equal(principal_of_token(v, token, 0, &p), ERR_DENIED);
+        assert_int_equal(principal_of_token(v, token, CLIENT, 0, &p), ERR_DENIED);
         assert_int_equal(p.role, ROLE_NONE);
         text[i] ^= 1;
     }
@@ -119,13 +120,13 @@ static void only_the_exact_link_works_until_it_expires(void **state)
     assert_memory_equal(buf_slice(&stored).p, "\1\2\x88\x13\0\0\0\0\0\0", buf_len(&stored) - BODY_HASH_SIZE);
     attribute_put(link_owner(ann), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&stored));
     struct slice secret = slice_str(text);
-    assert_int_equal(link_find(v, secret, EXPIRES_MS - 1, &link), 0);
+    assert_int_equal(link_find(v, secret, CLIENT, EXPIRES_MS - 1, &link), 0);
     assert_true(link.kind == LINK_RESET && link.account.id == ann);
-    assert_int_equal(link_find(v, secret, EXPIRES_MS, &link), ERR_NOTFOUND);
+    assert_int_equal(link_find(v, secret, CLIENT, EXPIRES_MS, &link), ERR_NOTFOUND);
     for (size_t i = 0; i < secret.n; i++) {
-        assert_int_equal(link_find(v, slice_first(secret, i), 0, &link), ERR_NOTFOUND);
+        assert_int_equal(link_find(v, slice_first(secret, i), CLIENT, 0, &link), ERR_NOTFOUND);
         text[i] ^= 1;
-        assert_int_equal(link_find(v, secret, 0, &link), ERR_NOTFOUND);
+        assert_int_equal(link_find(v, secret, CLIENT, 0, &link), ERR_NOTFOUND);
         text[i] ^= 1;
     }
     buf_close(&stored);
@@ -163,11 +164,11 @@ static void from_format_4_a_link_ends_with_a_restore(void **state)
     assert_true(slice_eq(slice_from(buf_slice(&stored), 10 + BODY_HASH_SIZE + 8),
                          SLICE_LITERAL("\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0")));
     attribute_put(link_owner(0), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&stored));
-    assert_int_equal(link_find(v, slice_str(text), 2, &link), 0);
+    assert_int_equal(link_find(v, slice_str(text), CLIENT, 2, &link), 0);
     store_view_close(&v);
     assert_int_equal(store_renew(f.s, 1800000000, 1), 0);
     view_renew();
-    assert_int_equal(link_find(v, slice_str(text), 2, &link), ERR_NOTFOUND);
+    assert_int_equal(link_find(v, slice_str(text), CLIENT, 2, &link), ERR_NOTFOUND);
     buf_close(&stored);
 }
 

@@ -21,7 +21,7 @@ static const char *const harmless[] = {
     "cluster restart", "cluster restart cancel", /* an outage needs --allow-outage */
     "node turn take", "node turn return", "node turn cancel", /* likewise */
     "cluster drill cancel", "cluster drill clear",
-    "console link", "role grant", "token add",
+    "console link", "token add", "token set",
     "directory test", "oidc test",
     "domain add", "domain alias add", "domain branding", "domain old-server", "domain postmaster", "domain reports",
     "domain impostors", "domain move cancel", "domain resume", "domain sign", "domain spoofing",
