@@ -101,6 +101,11 @@ def virus_filter_added(operator):
     check(infected[0] == 550 and b"Merlion-Test" in infected[1] and clean[0] == 250, f"ClamAV causes the replies {infected} and {clean}")
     wait_for(lambda: "virus-signatures-old" in (said := "".join(m.output("mailctl status --json"))) and "milter-unreachable" not in said,
              lambda: f"without official signatures: {m.output('mailctl status')}")
+    limits = r"grep -E '^(MaxScanSize|AlertExceedsMax) ' /etc/clamav/clamd.conf"
+    check(m.output(limits) == ["MaxScanSize 400M", "AlertExceedsMax true"], f"clamd.conf has {m.output(limits)}")
+    m.feed(f"cp {CONF} /run/maild.conf && cat >>{CONF} && systemctl restart maild && cp /run/maild.conf {CONF}", "[limits]\nmessage_size_mb = 60\n")
+    check("MaxScanSize 480M" in m.output(limits), f"clamd's limits do not follow message_size_mb: {m.output(limits)}")
+    m.feed("systemctl restart maild", "")
     m.feed("systemctl kill --signal=KILL clamav-daemon", "")
     wait_for(lambda: m.output("systemctl is-active merlion-clamav-milter") != ["active"], lambda: "the milter outlives clamd")
     wait_for(lambda: offer(m, virus)[0] == 550, lambda: f"ClamAV does not return: {m.output('systemctl status merlion-clamav-milter')}")

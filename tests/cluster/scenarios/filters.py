@@ -10,7 +10,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from support import clamav, rspamd, spamass
+from support import rspamd, spamass
 from support.cluster import Failure, check, free_base, needs, wait_for
 from support.dns import Dns
 from support.health import wait_alert
@@ -133,7 +133,7 @@ def learnt(t, mail, companion):
 def stopped(t, mail, user):
     """Somebody sends spam with a user's password."""
     first = mail.cluster.nodes[0]
-    first.ctl("settings", "set", "filter.stop_after", "3")
+    first.ctl("settings", "set", "filter.stop_after=3", f"postmaster={mail.users[0]}")
 
     def submit(subject, name):
         s = Submit(first, user)
@@ -188,16 +188,6 @@ def replaced(t, mail):
         check(body.startswith(spamass.REPORT.replace(b"\n", b"\r\n")) and body.endswith(original + b"\r\n--report--\r\n"),
               f"the body is not the report: {body[:500]} ... {body[-100:]}")
     t.say("spamass-milter replaces the body")
-
-
-def infected(t, mail, scanner):
-    """ClamAV, where it is installed."""
-    wait_for(lambda: "550 5.7.1" in mail.unique("x", body=clamav.EICAR), 30, "ClamAV refuses nothing")
-    expect(mail.send("x", "infected", size=400000, body=clamav.EICAR), "550 5.7.1", "Infected with Eicar-Test")
-    check(mail.send("x", "clean") is None and "clean" in mail.found("INBOX"), "ClamAV refuses a clean message")
-    scanner.processes[0].kill()  # its milter is there still
-    check(mail.send("x", "unsearched", body=clamav.EICAR) is None, "refused as the scanner is dead")
-    t.say("ClamAV refuses what is infected, and mail goes on without it")
 
 
 def self_tests(t, mail, milter):
@@ -403,6 +393,7 @@ def real(t, dns, milter):
     needs(*rspamd.PACKAGES)
     port, filters, resolvers = free_base(10) + 1, [], f"queue.resolvers={dns.address}"  # the first one is held
     cluster = for_strangers(t, resolvers, f"filter.milter=inet:127.0.0.1:{milter.port}")
+    cluster.nodes[0].ctl("settings", "set", "filter.spam_milters", f"inet:127.0.0.1:{milter.port}")
     for i, node in enumerate(cluster.nodes):
         filters.append(rspamd.Rspamd(port + 3 * i, t.folder(f"rspamd{i}"), dns.address))
         t.cleanups.append(filters[i].close)
@@ -427,19 +418,16 @@ def run(t):
     port = free_base(7) + 1  # the first one is held
     companion, milter = rspamd.Filter(port), Milter(port + 2)
     t.cleanups += [companion.end, milter.end]
-    milters, scanner = f"inet:127.0.0.1:{port + 2}", None
+    milters = f"inet:127.0.0.1:{port + 2}"
     if spamass.installed():
         t.cleanups.append(spamass.SpamassMilter(port + 4).end)
         milters = f"inet:127.0.0.1:{port + 4} {milters}"
-    if not t.quick and clamav.installed():
-        scanner = clamav.ClamAv(t.folder("clamav"), port + 3)
-        t.cleanups.append(scanner.end)
-        milters += f" inet:127.0.0.1:{port + 3}"
     wait_for(companion.answers, 30, "the filter does not answer")
     cluster = t.cluster(settings=[f"queue.resolvers={dns.address}", f"filter.rspamd=127.0.0.1:{port}",
                                   f"filter.milter={milters}"])
     mail = Mail(cluster, cluster.add_users(2, DOMAIN))
     cluster.nodes[0].ctl("settings", "set", "check.trusted", "none")
+    cluster.nodes[0].ctl("settings", "set", "filter.spam_milters", milters)
     decided(t, mail)
     scanned(t, mail, milter)
     self_tests(t, mail, milter)
@@ -447,10 +435,6 @@ def run(t):
         replaced(t, mail)
     else:
         t.skip("spamass-milter", "spamass-milter or spamc is not installed (dev/setup)")
-    if scanner:
-        infected(t, mail, scanner)
-    elif not t.quick:
-        t.skip("ClamAV", "clamd or clamav-milter is not installed (dev/setup --clients)")
     if not t.quick:
         hanging(t, mail, milter)
     learnt(t, mail, companion)

@@ -137,8 +137,8 @@ def local_senders(w):
 
 
 def probe_filter(w):
-    w.client(PRINTER).attempt(SCANNER, ANN, bare("probe"))
-    return w.inbox(ANN)[-1].decode()
+    reply = w.client(PRINTER).attempt(SCANNER, ANN, bare("probe"))
+    return w.inbox(ANN)[-1].decode() if reply.startswith("250") else reply
 
 
 def rate_limit(w):
