@@ -185,10 +185,10 @@ class Trial:
         backup.mkdir()
         evict(self.data, self.node.pid())
         with self.measure("First backup, evicted", CPU, ELAPSED):
-            self.program("mailctl", "--socket", self.node.admin, "backup", backup)
+            self.program("mailctl", "--socket", self.node.admin, "backup", backup, "--plain")
         self.imap().do(f"STORE {','.join(map(str, range(1, self.total // 2, self.total // 200)))} +FLAGS.SILENT (changed)")
         with self.measure("Backup after 100 flag changes", CPU, WRITTEN):
-            self.program("mailctl", "--socket", self.node.admin, "backup", backup)
+            self.program("mailctl", "--socket", self.node.admin, "backup", backup, "--plain")
         evict(backup)
         with self.measure("Restore, evicted", ELAPSED):
             self.program("maild", "restore", "--config", spare / "maild.conf", backup)

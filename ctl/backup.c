@@ -11,7 +11,7 @@
 #include <limits.h>
 #include <unistd.h>
 
-/* ---- backup set ---- */
+/* ---- backup set, and --key-to ---- */
 
 /* Takes the reference to args, and reports an error. The caller closes *answer_r in any case. */
 static enum ctl_exit step(const struct options *o, const char *verb, json_t *args, struct admin_answer *answer_r)
@@ -36,37 +36,60 @@ static enum ctl_exit setting_set(const struct options *o, const char *arg, const
     return code;
 }
 
-static enum ctl_exit key_export(const struct options *o, struct admin_answer *answer_r)
+static int key_export(const struct options *o, int fd, const char *path, struct err_detail *e)
 {
-    const enum ctl_exit code = step(o, "storage key export", json_object(), answer_r);
-    if (code || !json_is_false(json_object_get(answer_r->data, "complete"))) /* a node of 0.7.0 does not say */
-        return code;
-    return ctl_fail(o, ERR_UNAVAILABLE, "this node has lost its quorum, so it may lack the newest keys",
-                    "the bucket is set, but the keys are NOT saved; repeat the command");
+    struct admin_answer a = {0};
+    int error = 0, rc = connection_ask_once(o, o->timeout_s, "storage key export", NULL, &a, e);
+    if (rc == 0 && a.kind != ADMIN_OK)
+        rc = err_set(e, a.code, "%s", a.text);
+    else if (rc == 0 && json_is_false(json_object_get(a.data, "complete"))) /* a node of 0.7.0 does not say */
+        rc = err_set(e, ERR_UNAVAILABLE, "this node has lost its quorum, so it may lack the newest keys");
+    if (rc == 0 && (error = file_write_all(fd, json_get_slice(a.data, "text"))) == 0)
+        error = fsync(fd) ? errno : file_sync_parent(path);
+    admin_answer_close(&a);
+    return error ? err_set(e, ERR_IO, "%s: %s", path, strerror(error)) : rc;
+}
+
+static bool is_inside(const char *path, const char *folder)
+{
+    char a[PATH_MAX], b[PATH_MAX];
+    return folder && realpath(path, a) && realpath(folder, b) && strncmp(a, b, strlen(b)) == 0 && a[strlen(b)] == '/';
 }
 
 /* The file is created first, because the cluster takes an export for a saved key. A trial removes it again. */
-static enum ctl_exit key_save(const struct options *o, const char *path, bool is_trial, json_t *notes)
+static int key_save(const struct options *o, const char *path, bool is_trial, struct err_detail *e)
 {
-    struct admin_answer a = {0};
-    struct err_detail e;
     const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int error = fd < 0 ? errno : 0;
-    const enum ctl_exit code = error || is_trial ? CTL_OK : key_export(o, &a);
-    if (a.data && code == CTL_OK && (error = file_write_all(fd, json_get_slice(a.data, "text"))) == 0)
-        error = fsync(fd) ? errno : file_sync_parent(path);
-    admin_answer_close(&a);
-    if (fd >= 0)
-        close(fd);
-    if (fd >= 0 && (is_trial || code || error))
+    if (fd < 0)
+        return err_set(e, errno == EEXIST ? ERR_EXISTS : ERR_IO,
+                       "%s: %s. Give --key-to a new file, or omit it if the keys are saved", path, strerror(errno));
+    int rc = 0;
+    if (is_inside(path, json_get_string(o->args, "folder")))
+        rc = err_set(e, ERR_INVALID, "%s: the keys must not be stored inside the backup that they protect", path);
+    else if (!is_trial)
+        rc = key_export(o, fd, path, e);
+    close(fd);
+    if (is_trial || rc)
         unlink(path);
+    return rc;
+}
+
+int backup_key_save(struct options *o, struct err_detail *e)
+{
+    const char *path = json_get_string(o->args, "key_to");
+    return path && !json_get_bool(o->args, "plain") ? key_save(o, path, false, e) : 0; /* the node refuses both */
+}
+
+static enum ctl_exit bucket_key_save(const struct options *o, const char *path, bool is_trial, json_t *notes)
+{
+    struct err_detail e;
+    const int rc = key_save(o, path, is_trial, &e);
     for (size_t i = 0; i < json_array_size(notes); i++)
         if (strstr(json_string_value(json_array_get(notes, i)), "storage key export"))
             json_array_set_new(notes, i, json_sprintf("A restore needs %s. Keep a copy outside the cluster.", path));
-    const char *hint = is_trial ? "give --key-to a new file, or omit it if the keys are saved"
-                                : "the bucket is set, but the keys are NOT saved";
-    err_set(&e, 0, "%s: %s", path, strerror(error));
-    return error ? ctl_fail(o, error == EEXIST ? ERR_EXISTS : ERR_IO, e.text, hint) : code;
+    return rc ? ctl_fail(o, rc, e.text,
+                         is_trial ? NULL : "the bucket is set, but the keys are NOT saved; repeat the command")
+              : CTL_OK;
 }
 
 /* Input is checked before the first change. The key file comes last, so that the command can be repeated after a failure. */
@@ -80,12 +103,12 @@ enum ctl_exit backup_set_run(const struct options *o)
     json_object_del(bucket, "every");
     json_object_del(bucket, "drill_every");
     json_object_del(bucket, "key_to");
-    enum ctl_exit code = path ? key_save(o, path, true, NULL) : CTL_OK;
+    enum ctl_exit code = path ? bucket_key_save(o, path, true, NULL) : CTL_OK;
     code = code ? code : step(o, "storage backup set", json_incref(bucket), &a);
     json_t *notes = json_object_get(a.data, "notes");
     code = code ? code : setting_set(o, "every", "backup.every_minutes", notes);
     code = code ? code : setting_set(o, "drill_every", "backup.drill_days", notes);
-    code = code || !path ? code : key_save(o, path, false, notes);
+    code = code || !path ? code : bucket_key_save(o, path, false, notes);
     if (code == CTL_OK)
         ctl_data_print(o, a.data);
     json_decref(bucket);

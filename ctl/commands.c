@@ -84,21 +84,6 @@ static void setting_epilogue(const struct options *o, const json_t *data)
         ctl_print_lines(stdout, slice_str(previous));
 }
 
-static void backup_epilogue(const struct options *o, const json_t *data)
-{
-    const char *folder = json_get_string(o->args, "folder");
-    struct buf out = {0};
-
-    if (!folder)
-        return;
-    if (json_get_bool(data, "encrypted"))
-        buf_printf(&out, "%s is encrypted. A restore needs the keys: mailctl storage key export\n", folder);
-    else
-        buf_printf(&out, "Anyone who can read %s can read all mail: encrypt off-site copies.\n", folder);
-    ctl_print_escaped(stdout, buf_slice(&out));
-    buf_close(&out);
-}
-
 static void vacation_epilogue(const struct options *o, const json_t *data)
 {
     const char *text = json_get_string(data, "text");
@@ -132,8 +117,8 @@ static enum ctl_exit domain_check_exit(const json_t *data)
 static const struct command commands[] = {
     {"apply", .dialog = apply_file},
     {"audit dump", .run = ctl_audit_dump},
-    {"backup", .epilogue = backup_epilogue},
-    {"backup run", .epilogue = backup_epilogue},
+    {"backup", .confirm = backup_key_save},
+    {"backup run", .confirm = backup_key_save},
     {"backup set", .run = backup_set_run},
     {"balancer config", .run = balancer_config_run},
     {"balancer status", .epilogue = ways_epilogue},

@@ -50,6 +50,7 @@
 #include "node/pairing/move/service.h"
 #include "node/pairing/pairing.h"
 #include "node/transfer/backup/config_copy.h"
+#include "node/transfer/backup/encryption.h"
 #include "node/transfer/backup/schedule.h"
 #include "node/transfer/migration/runner.h"
 #include "node/transport/inbound/checks/checks.h"
@@ -240,6 +241,8 @@ void node_jobs_start(struct node *n)
          .patience_s = LONG_STEPS, .reports_itself = true},
         {"config-copy", 5 * SECOND, ON_SHARED_THREAD, NEEDS_WRITABLE | NEEDS_LEVEL | NEEDS_SPACE, config_copy_job,
          (void *)(uintptr_t)c, .format = STORE_FORMAT_CONFIG_COPY},
+        {"plain-backups", 2 * SECOND, ON_SHARED_THREAD, NEEDS_MEMBER, .calls.run = plain_backups_run,
+         .state = (void *)(uintptr_t)c->name},
         {"restore-drill", ALWAYS, ON_MAIN_LOOP, NEEDS_WRITABLE | NEEDS_CLOCK, restore_drill_job, backups,
          .patience_s = LONG_STEPS, .reports_itself = true},
 

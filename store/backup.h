@@ -20,6 +20,8 @@
  * may be removed, too: the next run writes its bodies anew. Files are the owner's alone.
  *
  * An encrypted backup has the same files, but keeps them as objects in a bucket or a directory (backup/repository.h).
+ * When a plain directory is converted, it stays plain until the first encrypted point is complete. The plain backup then
+ * moves to DIR/before-encryption, where it can be read like any other.
  *
  * All of this blocks: for threads that may wait. */
 #ifndef STORE_BACKUP_H
@@ -61,6 +63,18 @@ struct backup_watch {
     bool (*step)(void *arg, const struct backup_progress *p);
 };
 
+#define BACKUP_BEFORE_ENCRYPTION "before-encryption"
+
+/* What a directory holds. With neither of the first two, it is missing or has no backup yet. */
+struct backup_directory {
+    bool is_plain, is_encrypted;
+    bool plain_is_chosen;  /* backup_directory_choose_plain was called for it */
+    bool has_plain_points; /* also true of an encrypted one that still has them from before its conversion */
+};
+int backup_directory_read(const char *dir, struct backup_directory *d_r, struct err_detail *e);
+/* Notes in the directory that the operator wants it unencrypted. */
+int backup_directory_choose_plain(const char *dir, struct err_detail *e);
+
 /* ---- making one ---- */
 
 /* A bucket has no lock, so the caller decides who may write. Both functions may be NULL; an error ends the run. */
@@ -96,7 +110,7 @@ struct backup_source {
     bool lock_compliance;
     uint64_t reserve_bytes; /* free space below which it stops, with ERR_NOSPACE: the mail's own disk may be the same */
     uint64_t pack_bytes;    /* of bodies in one file; 0: 256 MiB, or 64 MiB if encrypted */
-    bool encrypt;           /* a new directory is encrypted, and a plain one refused */
+    bool encrypt;           /* a new directory is encrypted, and a plain one converted */
     bool full;              /* reuse nothing of earlier points */
     bool refer_to_cold;     /* cold bodies are not copied */
     const char *
@@ -147,6 +161,7 @@ struct backup_point {
     struct store_position position; /* only chained points have the digest */
     uint64_t state_bytes, bodies, lost;
     uint64_t cold; /* of `bodies`, those that are only in the tiering bucket */
+    bool has_keys; /* for the cluster's secrets */
     bool damaged;  /* only from backup_points: a run has found damage in a file that it needs */
 };
 /* All points, oldest first; one whose manifest is damaged comes with its name alone. */

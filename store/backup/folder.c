@@ -17,12 +17,14 @@ static const char about[] =
     "anything else.\n";
 
 static const char about_encrypted[] =
-    "This directory is an encrypted backup of a Merlion mail cluster, created by `mailctl backup run --encrypt`.\n"
+    "This directory is an encrypted backup of a Merlion mail cluster, created by `mailctl backup run`.\n"
     "It cannot be read without the cluster's storage keys, which `mailctl storage key export` prints.\n\n"
     "  Restore everything on a new machine     maild restore --key-file FILE DIRECTORY\n"
     "  Restore one user, mailbox or message    mailctl backup restore DIRECTORY --user ann@example.org\n"
     "  Verify the backup                       mailctl backup verify DIRECTORY\n\n"
     "Do not remove or change any file. To delete old restore points, run `mailctl backup run DIRECTORY --keep N`.\n";
+
+#define PLAIN_CHOICE "README.plain"
 
 enum { NAMES_MAX = 100000 };
 
@@ -33,26 +35,99 @@ const char *backup_place_name(const struct backup_place *place)
     return place->bucket ? "the bucket" : place->dir;
 }
 
+static bool is_catalog(const char *name)
+{
+    return strncmp(name, "backup-catalog.", strlen("backup-catalog.")) == 0;
+}
+
 static void catalog_note(void *found, const char *name)
 {
-    *(bool *)found |= strncmp(name, "backup-catalog.", strlen("backup-catalog.")) == 0;
+    *(bool *)found |= is_catalog(name);
+}
+
+static bool has(const struct folder *dir, const char *name)
+{
+    return faccessat(dir->fd, name, F_OK, 0) == 0;
+}
+
+/* A conversion takes effect when BACKUP_BEFORE_ENCRYPTION is created, so a copy in which points/ was never deleted is read correctly. */
+static int directory_read(const struct folder *dir, struct backup_directory *d_r, struct err_detail *e)
+{
+    bool has_catalog = false;
+    const bool has_points = has(dir, "points");
+    const int rc = folder_each(dir, catalog_note, &has_catalog, e);
+    d_r->is_encrypted = has_catalog && (!has_points || has(dir, BACKUP_BEFORE_ENCRYPTION));
+    d_r->is_plain = has_points && !d_r->is_encrypted;
+    d_r->plain_is_chosen = d_r->is_plain && has(dir, PLAIN_CHOICE);
+    d_r->has_plain_points = has_points || has(dir, BACKUP_BEFORE_ENCRYPTION "/points");
+    return rc;
+}
+
+int backup_directory_read(const char *dir, struct backup_directory *d_r, struct err_detail *e)
+{
+    struct folder local;
+    *d_r = (struct backup_directory){};
+    int rc = folder_open(NULL, dir, false, &local, e);
+    if (rc)
+        return rc == ERR_NOTFOUND ? 0 : rc;
+    rc = directory_read(&local, d_r, e);
+    folder_close(&local);
+    return rc;
+}
+
+int backup_directory_choose_plain(const char *dir, struct err_detail *e)
+{
+    struct folder local;
+    int rc = folder_open(NULL, dir, false, &local, e);
+    if (rc == 0)
+        rc = file_keep(&local, PLAIN_CHOICE, SLICE_LITERAL("This backup is unencrypted by choice (--plain).\n"), e);
+    folder_close(&local);
+    return rc;
+}
+
+int backup_conversion_finish(const struct backup_folder *f, struct err_detail *e)
+{
+    struct folder before;
+    if (!f->local.local || !(has(&f->local, "points") || has(&f->local, "bodies")))
+        return 0;
+    const int rc = folder_open(&f->local, BACKUP_BEFORE_ENCRYPTION, true, &before, e);
+    if (rc)
+        return rc;
+    /* The next run repeats what fails here. */
+    file_keep(&before, "README", slice_str(about), NULL);
+    file_keep(&f->local, "README", slice_str(about_encrypted), NULL);
+    file_remove(&f->local, PLAIN_CHOICE);
+    pieces_remove(&(struct pieces){.dir = &f->local, .name = "gathered"});
+    folder_rename(&f->local, "points", BACKUP_BEFORE_ENCRYPTION "/points", NULL);
+    folder_rename(&f->local, "bodies", BACKUP_BEFORE_ENCRYPTION "/bodies", NULL);
+    folder_close(&before);
+    return 0;
+}
+
+static void catalog_remove(void *dir, const char *name)
+{
+    if (is_catalog(name))
+        file_remove(dir, name);
+}
+
+void backup_conversion_drop(const struct backup_folder *f)
+{
+    folder_each(&f->local, catalog_remove, (void *)&f->local, NULL);
+    folder_drop(&f->local, "backup-data", NULL);
 }
 
 /* Finds out whether the directory's backup is encrypted, or starts one there. */
 static int folder_check(struct backup_folder *f, const char *dir, enum backup_mode mode, bool *encrypted_r,
                         struct err_detail *e)
 {
-    *encrypted_r = false;
-    if (faccessat(f->local.fd, "points", F_OK, 0) == 0)
-        return mode == BACKUP_WRITE_ENCRYPTED
-                   ? err_set(e, ERR_EXISTS, "%s contains an unencrypted backup: specify an empty directory", dir)
-                   : 0;
-    int rc = folder_each(&f->local, catalog_note, encrypted_r, e);
-    if (rc || *encrypted_r)
+    struct backup_directory found;
+    const int rc = directory_read(&f->local, &found, e);
+    *encrypted_r = found.is_encrypted || mode == BACKUP_WRITE_ENCRYPTED;
+    f->converts = found.is_plain && *encrypted_r;
+    if (rc || found.is_plain || found.is_encrypted)
         return rc;
     if (mode == BACKUP_READ)
         return err_set(e, ERR_NOTFOUND, "%s: no backup found", dir);
-    *encrypted_r = mode == BACKUP_WRITE_ENCRYPTED;
     return is_empty(&f->local) ? file_keep(&f->local, "README", slice_str(*encrypted_r ? about_encrypted : about), e)
                                : err_set(e, ERR_EXISTS, "%s contains other files: specify an empty directory", dir);
 }
@@ -218,6 +293,7 @@ static struct backup_point point_of(const char *name, const struct manifest *m)
                              .state_bytes = manifest_state_bytes(m),
                              .bodies = m->bodies + m->cold,
                              .cold = m->cold,
+                             .has_keys = m->keys != 0,
                              .lost = m->lost};
     memcpy(p.name, name, BACKUP_NAME);
     return p;

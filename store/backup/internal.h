@@ -17,6 +17,7 @@ struct backup_folder {
     struct repository *repository; /* NULL: not encrypted */
     struct directory_bucket bucket;
     struct folder dir, bodies, points;
+    bool converts; /* the repository is being written into a directory that is still plain */
 };
 enum backup_mode {
     BACKUP_READ,
@@ -27,6 +28,10 @@ enum backup_mode {
 int backup_folder_open(struct backup_folder *f, const struct backup_place *place, enum backup_mode mode,
                        struct err_detail *e);
 void backup_folder_close(struct backup_folder *f); /* harmless after a failed opening */
+/* After a run into an encrypted directory: moves a plain backup, or what a crash has left of it, out of the way. */
+int backup_conversion_finish(const struct backup_folder *f, struct err_detail *e);
+/* Removes the repository of a conversion. */
+void backup_conversion_drop(const struct backup_folder *f);
 /* Names of whole points, oldest first: n of them, each BACKUP_NAME bytes. mem_free. */
 char *backup_names(const struct backup_folder *f, size_t *n_r, struct err_detail *e);
 int backup_manifest(const struct backup_folder *f, const char *name, struct manifest *m_r, struct err_detail *e);

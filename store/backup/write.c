@@ -414,7 +414,7 @@ static int clean(struct run *r)
     if (!repository)
         return 0;
     int rc = repository_commit(repository, true, r->e);
-    if (rc)
+    if (rc || (rc = backup_conversion_finish(&r->folder, r->e)) != 0)
         return rc;
     r->result->undeleted = repository_collect(repository, true, &r->s->watch, r->e);
     repository_commit(repository, true, NULL); /* only spares the next run the same deletions */
@@ -556,6 +556,9 @@ int backup_write(const struct backup_place *place, const struct backup_source *s
     struct run r = {.s = s, .result = result, .e = e};
     *result = (struct backup_result){0};
     int rc = run_all(&r, place);
+    /* A conversion that does not fit must leave the disk space to the plain backups, which continue. */
+    if (rc == ERR_NOSPACE && r.folder.converts && r.packer.dir && !r.newest[0])
+        backup_conversion_drop(&r.folder);
     result->bodies = r.manifest.bodies + r.manifest.cold;
     result->cold = r.manifest.cold;
     result->lost = r.manifest.lost;

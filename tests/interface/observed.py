@@ -356,7 +356,7 @@ def second_factor(s):
 def mail(s, node):
     with smtplib.LMTP("127.0.0.1", node.port["lmtp"], "client.example", timeout=TIMEOUT_S) as lmtp:
         lmtp.sendmail(BOB, [ANN], MESSAGE)
-    for line in (f"mailbox list {ANN}", f"mailbox status {ANN} INBOX", "backup saved", "backup list saved", "backup verify saved",
+    for line in (f"mailbox list {ANN}", f"mailbox status {ANN} INBOX", "backup saved --plain", "backup list saved", "backup verify saved",
                  "backup drill saved", "backup status", f"user client-setup {ANN}", "user list --search example --limit 1",
                  f"restore saved --user {ANN} --to Restored"):
         s.ctl(line)
@@ -620,7 +620,7 @@ def three_nodes(s):
     n1.start()
     s.ctl("cluster init")
     n1.wait_ready()
-    s.ctl("backup saved")
+    s.ctl("backup saved --plain")
     members(s, n1, n2, n3, n4)
     n1.kill()
     n2.kill()

@@ -4,6 +4,7 @@ import { call } from "../lib/api.js";
 import { badge, card, copyable, empty, facts, loaded, notesOf, notice, page, table } from "../lib/components.js";
 import { duration, number, time } from "../lib/format.js";
 
+const DIRECTORY_RUN = "mailctl backup run /var/lib/merlion-backup --keep 14";
 const DAY_MS = 24 * 3600 * 1000;
 const BACKUP_OVERDUE_MS = 1.5 * DAY_MS;
 const DRILL_OVERDUE_MS = 40 * DAY_MS;
@@ -53,8 +54,8 @@ export const backupsScreen = {
         { title: "Destination", cell: run => run.destination ?? run.folder },
         { title: "Messages", kind: "number", cell: run => typeof run.messages === "number" && number(run.messages) },
       ], result.backups, empty("No backup is on record", "Replication does not protect against the loss of the whole cluster."))),
-      card({ title: "Take a backup and prove it", description: "Run these commands on a node." },
-        copyable(result.bucket ? "mailctl backup run" : "mailctl backup run /var/lib/merlion-backup --keep 14", "backup command"),
+      card({ title: "Take a backup and prove it", description: "Run these commands on a node. An encrypted backup needs its key file, so keep that outside the cluster." },
+        copyable(result.bucket ? "mailctl backup run" : DIRECTORY_RUN + (result.backup_age_ms === null ? " --key-to /root/storage.key" : ""), "backup command"),
         copyable("mailctl backup drill", "drill command"))];
     })),
 };

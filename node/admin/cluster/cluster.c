@@ -6,6 +6,7 @@
 #include "node/admin/cluster/invitation.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/storage/storage.h"
+#include "node/transfer/backup/encryption.h"
 #include "node/transfer/backup/records.h"
 #include "node/core/cluster/notices.h"
 #include "node/core/cluster/forecast.h"
@@ -335,6 +336,7 @@ static void status_got(struct task *t)
         json_array_append_new(notices, probe_notice(c->host->probe));
         readiness_notices(c->host->readiness, notices);
         ways_notices(c->host->services->ways, notices);
+        plain_backups_notices(c->host->services, notices);
         notices_add(s, c->host->services->store, notices, data);
     }
     admin_ok(c, data);

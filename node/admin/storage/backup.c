@@ -6,39 +6,53 @@
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/directory_run.h"
 #include "node/transfer/backup/drill.h"
-#include "node/mailbox/objectstore/storage.h"
+#include "node/transfer/backup/encryption.h"
 
 /* ---- on the job's thread ---- */
 
-static int key_ensure(struct flow *f)
+static void protection_notes(struct flow *f, const struct backup_order *o)
 {
-    struct storage_keys keys;
-    if (!f->services->storage)
-        return err_set(&f->e, ERR_INVALID, "only a member of a cluster can encrypt a backup");
-    int rc = storage_keys_ensure(f->services->storage, &keys, &f->e);
-    storage_keys_wipe(&keys);
-    return rc;
+    struct backup_directory d;
+    const char *folder = f->destination.folder;
+    (void)backup_directory_read(folder, &d, NULL);
+    if (d.is_plain && !d.plain_is_chosen)
+        flow_note(f,
+                  json_sprintf("WARNING: anyone who can read %s can read all mail. Run this once with --key-to FILE to "
+                               "encrypt it, or with --plain to keep it so.",
+                               folder));
+    else if (d.is_plain)
+        flow_note(f, json_sprintf("Anyone who can read %s can read all mail: encrypt off-site copies.", folder));
+    if (d.is_encrypted && d.has_plain_points)
+        flow_note(f, json_sprintf(BACKUP_PLAIN_LEFT ".", folder));
+    if (d.is_encrypted && backup_key_is_unexported(f->services, true))
+        flow_note(f, json_string(BACKUP_KEY_ADVICE));
+    else if (d.is_encrypted)
+        flow_note(f, json_sprintf("The backup is encrypted. A restore needs %s, so keep a copy outside the cluster.",
+                                  flow_arg(f, "key_to") ? flow_arg(f, "key_to") : "the storage keys"));
+    if (o->no_keys && !flow_flag(f, "no_keys"))
+        flow_note(f, json_string("Like the previous restore point, this one lacks the key for the cluster's secrets "
+                                 "(--no-keys). To include it, back up to an empty directory."));
 }
 
 static void directory_work(struct flow *f)
 {
-    const struct backup_order o = {.place = &f->place.place,
-                                   .data = f->scratch.data,
-                                   .retention.keep = (unsigned)admin_arg_size(&f->call->request, "keep"),
-                                   .reserve_bytes = 2 * f->scratch.reserve_bytes,
-                                   .no_keys = flow_flag(f, "no_keys"),
-                                   .encrypt = flow_flag(f, "encrypt"),
-                                   .full = flow_flag(f, "full"),
-                                   .verify_all = flow_flag(f, "verify")};
+    struct backup_order o = {.place = &f->place.place,
+                             .data = f->scratch.data,
+                             .retention.keep = (unsigned)admin_arg_size(&f->call->request, "keep"),
+                             .reserve_bytes = 2 * f->scratch.reserve_bytes,
+                             .no_keys = flow_flag(f, "no_keys"),
+                             .plain = flow_flag(f, "plain"),
+                             .encrypt = flow_flag(f, "encrypt") || flow_arg(f, "key_to"),
+                             .full = flow_flag(f, "full"),
+                             .verify_all = flow_flag(f, "verify")};
     struct backup_result r;
     bool is_recorded = false;
-    f->status = o.encrypt ? key_ensure(f) : 0;
-    if (f->status == 0)
-        f->status = directory_run(f->services, &f->destination, o, &f->job, &r, &is_recorded, &f->e);
+    f->status = directory_run(f->services, &f->destination, &o, &f->job, &r, &is_recorded, &f->e);
     if (f->status)
         return;
     f->answer = backup_result_json(&r);
     backup_result_notes(&r, f->answer);
+    protection_notes(f, &o);
     if (!is_recorded)
         flow_note(f, json_pack("s+", "The backup is complete, but mailctl status may not show it: ", f->e.text));
     if (r.cold)
@@ -176,8 +190,10 @@ static void points(struct admin_call *c)
     {"verify", ADMIN_BOOL, .help = "first read and check the whole backup"}
 #define BACKUP_DIRECTORY_ARGS \
     {"keep", ADMIN_COUNT, .help = "keep only this many of the directory's newest restore points (default: all)"}, \
-    {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets from the directory"}, \
-    {"encrypt", ADMIN_BOOL, .help = "encrypt a new backup directory with the storage keys"}
+    {"key_to", ADMIN_STRING, .help = "first save the storage keys in this new file, which only its owner can read; implies --encrypt"}, \
+    {"encrypt", ADMIN_BOOL, .help = "encrypt a directory that is unencrypted so far, or start a new one before the keys are saved"}, \
+    {"plain", ADMIN_BOOL, .help = "leave the directory unencrypted: anyone who can read it can read all mail and secrets"}, \
+    {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets from the directory, from now on"}
 #define BACKUP_RUN_COLUMNS(state) \
     {{"point", "POINT", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER}, {"added", "NEW", ADMIN_NUMBER}, \
      {"added_bytes", "WRITTEN", ADMIN_BYTES}, {"state_bytes", state, ADMIN_BYTES}, {"lost", "LOST", ADMIN_NUMBER}, \
@@ -198,10 +214,14 @@ ADMIN_OPERATION(backup_run, 1252, run_synced,
              "Each run checks that all files are still there, and reads a share of them (`backup.verify_days`). It warns "
              "about what is missing or corrupt, and writes that again for the new restore point.\n\n"
              "A directory must be empty or hold an earlier backup, and maild and mailctl must both see it. maild's user must be able to write "
-             "to it. Anyone who can read it can read all mail, the DKIM keys and the smarthost passwords, unless it has --encrypt. A "
-             "directory that is not named gets --encrypt and --no-keys if its last run had them, but not --keep.",
+             "to it.\n\n"
+             "A new directory is encrypted with the storage keys, which a restore needs. It is refused until they are saved, with "
+             "--key-to or `mailctl storage key export`, or until you choose --plain. Later runs need neither option: a directory stays "
+             "encrypted or plain, and keeps --no-keys, but not --keep.\n\n"
+             "An unencrypted directory of an earlier release is a problem in `mailctl status` until one run has --key-to, --encrypt or "
+             "--plain. Encrypting copies all mail again, and then moves the earlier restore points to its subdirectory before-encryption.",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl backup run --drill\nmailctl backup run /var/lib/merlion-backup --keep 14\n",
+    .examples = "mailctl backup run --drill\nmailctl backup run /var/lib/merlion-backup --keep 14 --key-to /root/storage.key\n",
     .args = {BACKUP_FOLDER, BACKUP_RUN_ARGS, BACKUP_DIRECTORY_ARGS,
              {"drill", ADMIN_BOOL, .help = "then run `mailctl backup drill`; the exit status is 1 if that fails"}},
     .columns = BACKUP_RUN_COLUMNS("METADATA"),

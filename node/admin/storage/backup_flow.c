@@ -151,11 +151,10 @@ static bool directory_choose(struct admin_call *c, const json_t *all)
     const bool chosen = (n == 1 || (n > 1 && takes_last(c))) &&
                         (json_object_get(ours, "no_keys") || !admin_verb_arg(c->request.verb, "no_keys"));
     if (chosen)
-        json_object_update_new(
-            c->request.args,
-            json_pack("{s:O, s:b, s:b, s:b}", "folder", json_object_get(ours, "folder"), "is_default", true, "no_keys",
-                      json_get_bool(ours, "no_keys") || admin_arg_bool(&c->request, "no_keys"), "encrypt",
-                      json_get_bool(ours, "encrypted") || admin_arg_bool(&c->request, "encrypt")));
+        json_object_update_new(c->request.args,
+                               json_pack("{s:O, s:b, s:b}", "folder", json_object_get(ours, "folder"), "is_default",
+                                         true, "no_keys",
+                                         json_get_bool(ours, "no_keys") || admin_arg_bool(&c->request, "no_keys")));
     else if (ours)
         admin_fail(c, ERR_INVALID, "name the directory; mailctl backup sources lists them", "%s",
                    n > 1 ? "this node has several backup directories"
@@ -199,10 +198,13 @@ void flow_begin(struct admin_call *c, flow_work *work, flow_report *report)
     const char *folder = admin_arg_string(r, "folder");
     if (folder && admin_arg_given(r, "as_of"))
         admin_fail(c, ERR_INVALID, "select a restore point with --point", "--as-of applies only to the bucket");
-    else if (!folder && (admin_arg_given(r, "keep") || admin_arg_bool(r, "no_keys") || admin_arg_bool(r, "encrypt")))
+    else if (admin_arg_bool(r, "plain") && (admin_arg_bool(r, "encrypt") || admin_arg_given(r, "key_to")))
+        admin_fail(c, ERR_INVALID, NULL, "--plain cannot be combined with --encrypt or --key-to");
+    else if (!folder && (admin_arg_given(r, "keep") || admin_arg_bool(r, "no_keys") || admin_arg_bool(r, "encrypt") ||
+                         admin_arg_bool(r, "plain")))
         admin_fail(c, ERR_INVALID,
                    "name a directory. The bucket is always encrypted, and follows the setting backup.keep",
-                   "--keep, --no-keys and --encrypt apply only to a directory");
+                   "--keep, --no-keys, --encrypt and --plain apply only to a directory");
     else
         flow_begin_in(c, folder, work, report);
 }

@@ -4,8 +4,8 @@
 
 #include "base/json.h"
 #include "node/core/backup/bucket_state.h"
+#include "node/transfer/backup/encryption.h"
 #include "node/transfer/backup/records.h"
-#include "node/transfer/backup/schedule.h"
 #include "node/mailbox/objectstore/storage_config.h"
 #include "node/core/trace/trail.h"
 #include "store/audit.h"
@@ -122,9 +122,8 @@ void admin_backup_bucket_explain(const struct services *s, const struct bucket_s
         admin_note(answer, json_sprintf("The last backup failed: %s", error));
     if (st->damaged)
         admin_note(answer, json_string(BACKUP_DAMAGE_ADVICE));
-    if (bucket_key_is_unexported(s, st))
-        admin_note(answer,
-                   json_string("WARNING: a restore needs the newest storage key. Save it: mailctl storage key export"));
+    if (backup_key_is_unexported(s, buf_len(&st->bucket) > 0))
+        admin_note(answer, json_string(BACKUP_KEY_ADVICE));
     if (json_get_int(st->result, "undeleted"))
         admin_note(answer,
                    json_string("The last backup could not delete all unneeded objects. The next one tries again."));

@@ -142,8 +142,8 @@ ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
     .summary = "Print the keys that encrypt cold mail and backups",
-    .about = "Keep the output secret, and outside the cluster and its bucket. If all nodes are lost, nothing in the "
-             "bucket can be decrypted without it. Export again after each `mailctl storage key rotate`.\n\n"
+    .about = "Keep the output secret, and outside the cluster and its bucket. If all nodes are lost, no cold mail and no "
+             "encrypted backup can be read without it. Export again after each `mailctl storage key rotate`.\n\n"
              "If the cluster has no key yet, one is created. A spare, or a node without a quorum, prints the keys that it "
              "has, and warns that newer ones may be missing. It still exits with 0, so a script should check `complete` in "
              "the output of `--json`, whose `text` has the keys, before it replaces an earlier export.",
@@ -158,7 +158,7 @@ ADMIN_OPERATION(storage_key_import, 1390, key_import_begin,
     .audit = AUDIT_FIRST,
     .summary = "Add exported keys to the cluster",
     .about = "For a cluster that was restored from a backup made with `--no-keys`, and so cannot decrypt its storage "
-             "keys. The file must contain every key that cold mail needs. Keys that the cluster has are kept.",
+             "keys, or that is to read another cluster's backup. The file must contain every key that cold mail needs. Keys that the cluster has are kept.",
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage key import --key-file storage.key\n",
     .args = {{"key_file", ADMIN_STRING, .help = "the output of mailctl storage key export"},
@@ -173,7 +173,8 @@ ADMIN_OPERATION(storage_key_rotate, 1400, key_rotate_begin,
     .summary = "Encrypt new packs and backups with a new key",
     .about = "The older keys are kept, and existing packs stay readable. `mailctl storage compact` rewrites them with "
              "the new key.\n\n"
-             "After the next encrypted backup, all its restore points need the new key, the older ones too.",
+             "After the next backup to the bucket, all its restore points need the new key, the older ones too. The same holds "
+             "for a directory, but only once the new key has been exported.",
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage key rotate\n",
     .columns = {{"keys", "KEYS", ADMIN_NUMBER}, {"key", "IN USE", ADMIN_TEXT}},

@@ -409,8 +409,8 @@ const struct problem_kind problem_kinds[] = {
      .fix = "mailctl backup drill",
      .runbook = "runbooks/backup-and-restore.md#damage"},
     {.code = PROBLEM_BACKUP_KEY,
-     .says = "encrypts backups with a key that was never exported",
-     .advice = "If all nodes are lost, no restore point can be read without the newest storage key. Run `mailctl "
+     .says = "has a key for backups that was never exported",
+     .advice = "If all nodes are lost, a restore needs the storage keys, including the newest one. Run `mailctl "
                "storage key export`, and keep its output outside the cluster.",
      .command = "mailctl storage key export --help",
      .fix = "mailctl storage key export",
@@ -529,6 +529,14 @@ const struct problem_kind problem_kinds[] = {
                "`mailctl storage usage` shows what fills the disk.",
      .command = "df -h /var/lib/merlion",
      .runbook = "runbooks/disk-full.md#free-disk-space"},
+    {.code = "backup-not-encrypted",
+     .says = "has an unencrypted backup directory",
+     .advice = "Anyone who can read it can read all mail. On that node, encrypt it with `mailctl backup run DIRECTORY "
+               "--key-to FILE`, and keep that file outside the cluster. To leave it unencrypted, give `--plain` "
+               "instead. Deleting the directory also ends this report.",
+     .command = "mailctl backup sources",
+     .fix = "mailctl backup run DIRECTORY --key-to FILE",
+     .runbook = "runbooks/backup-and-restore.md#unencrypted-directories"},
     {.code = "backup-stale",
      .says = "reports that the backups to a directory have stopped",
      .advice = "None has succeeded for 36 hours, or for 1.5 times `backup.every_hours`. On the node that makes them, "

@@ -13,6 +13,7 @@ struct backup_order {
     struct backup_retention retention;
     uint64_t reserve_bytes;            /* of free space, where it is written */
     bool no_keys;                      /* what opens the cluster's secrets is left out */
+    bool plain;                        /* the operator wants the directory unencrypted */
     bool encrypt, full, refer_to_cold; /* these and the next: as in backup_source */
     bool verify_all, lock_compliance;
     int64_t lock_ms;

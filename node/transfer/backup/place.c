@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "node/core/backup/bucket_state.h"
+#include "node/transfer/backup/encryption.h"
 #include "node/transfer/backup/records.h"
 #include "node/mailbox/objectstore/storage.h"
 
@@ -37,8 +38,8 @@ void node_place_directory(struct services *s, const char *dir, const struct back
                                .watch = *watch,
                                .announce_ms = clock_steady_ms() + ANNOUNCE_AFTER_MS};
     if (s->storage) {
-        p_r->place.key = storage_access(s->storage)->key;
-        p_r->place.key_arg = storage_access(s->storage)->arg;
+        p_r->place.key = dir ? backup_directory_key : storage_access(s->storage)->key;
+        p_r->place.key_arg = dir ? s : storage_access(s->storage)->arg;
     }
 }
 

@@ -12,7 +12,8 @@
 /* [{node, folder, point, member, time_ms, series_ms, suspect}], the most recently written first. Since 0.6.0: member, the id of the
  * node; time_ms; and series_ms, since when backups to any directory had been made daily. suspect: the next run is to read everything.
  * From format 6 on: daily_ms, which is series_ms for this directory alone; and the last run's pairings, no_keys, encrypted, and
- * in_data: the directory is inside the node's data directory. */
+ * in_data: the directory is inside the node's data directory. Since 0.9.0: plain_chosen, the operator wants it unencrypted;
+ * plain_left, it is encrypted but still has plain restore points. */
 #define BACKUP_DIRECTORIES "backup.directories"
 /* {time_ms, node, folder, text}: what a run has last found missing or corrupt. */
 #define BACKUP_BUCKET_DAMAGE "backup.damage.bucket"

@@ -8,9 +8,9 @@
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/directory_run.h"
 #include "node/transfer/backup/drill.h"
+#include "node/transfer/backup/encryption.h"
 #include "node/core/cluster/problems.h"
 #include "node/core/settings/settings.h"
-#include "node/mailbox/objectstore/storage.h"
 
 /* The pauses are for an outcome that could not be recorded. */
 enum { PAUSE_MS = 5000, DIRECTORY_PAUSE_MS = 600 * 1000, DRILL_PAUSE_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000 };
@@ -36,27 +36,6 @@ struct backup_schedule {
     json_t *drilled; /* the record of the directory that is being drilled */
     int64_t drilled_ms;
 };
-
-bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st)
-{
-    if (buf_len(&st->bucket) == 0 || !s->storage)
-        return false;
-    const struct cold_access *access = storage_access(s->storage);
-    struct store_view *v;
-    uint8_t key[COLD_KEY_SIZE];
-    char newest[sizeof "01234567"];
-    uint32_t id = 0;
-    const int rc = access->key(access->arg, &id, key, NULL);
-    mem_wipe(key, sizeof key);
-    if (rc || store_view_open(s->store, &v))
-        return false;
-    (void)snprintf(newest, sizeof newest, "%08x", id);
-    struct slice last;
-    const bool exported =
-        store_setting_get(v, SLICE_LITERAL(BACKUP_KEY_EXPORTED), &last) == 0 && slice_eq(last, slice_str(newest));
-    store_view_close(&v);
-    return !exported;
-}
 
 static void work(struct job *j)
 {
@@ -99,14 +78,13 @@ static void directory_work(struct job *j)
     struct backup_result r;
     struct err_detail *e = &b->backup.owner->error;
     bool is_recorded = false;
-    const struct backup_order o = {.place = &place.place,
-                                   .data = b->order.data,
-                                   .reserve_bytes = 2 * b->drill.scratch.reserve_bytes,
-                                   .no_keys = json_get_bool(b->directory, "no_keys"),
-                                   .encrypt = json_get_bool(b->directory, "encrypted"),
-                                   .scheduled = true};
+    struct backup_order o = {.place = &place.place,
+                             .data = b->order.data,
+                             .reserve_bytes = 2 * b->drill.scratch.reserve_bytes,
+                             .no_keys = json_get_bool(b->directory, "no_keys"),
+                             .scheduled = true};
     node_place_directory(b->services, d.folder, &j->watch, &place);
-    b->backup.status = directory_run(b->services, &d, o, j, &r, &is_recorded, e);
+    b->backup.status = directory_run(b->services, &d, &o, j, &r, &is_recorded, e);
     if (b->backup.status)
         log_event(LOG_WARN, "backup after pairing failed", LOG_S("folder", d.folder), LOG_S("why", e->text));
     node_place_close(&place);
@@ -266,8 +244,8 @@ static void problems_add(const struct services *s, const struct bucket_state *st
         member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "in the backup bucket, %s",
                             json_get_string(damage, "text"));
     json_decref(damage);
-    if (!st->paused && bucket_key_is_unexported(s, st))
-        member_problems_add(problems, PROBLEM_BACKUP_KEY, "a restore would need a storage key that was never exported");
+    if (backup_key_is_unexported(s, buf_len(&st->bucket) && !st->paused))
+        member_problems_add(problems, PROBLEM_BACKUP_KEY, "backups need a storage key that was never exported");
     backup_records_problems(s, buf_len(&st->bucket) > 0, problems);
 }
 

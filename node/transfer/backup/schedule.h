@@ -17,7 +17,5 @@ extern const struct background_calls bucket_backup_job, restore_drill_job, pairi
 void backup_schedule_problems(const struct services *s, struct member_problems *problems);
 /* Why a schedule that the operator has set cannot run, and after a colon what to do; NULL if all can. Any thread. */
 const char *backup_schedule_obstacle(const struct services *s);
-/* Is there a bucket, and was the newest storage key never exported? The catalog, and so every restore point, needs that key. */
-bool bucket_key_is_unexported(const struct services *s, const struct bucket_state *st);
 
 #endif

@@ -75,7 +75,7 @@ def crossings(t, cluster, folder):
         for event in u.events:
             EVENTS[event](u)
     standings = [standing(u) for u in users]
-    node.ctl("backup", folder)
+    node.ctl("backup", folder, "--plain")
     for u in users:
         reopen(u)
     before = parts_of(node, users)

@@ -47,7 +47,7 @@ def dates(days):
 def spellings(t, node):
     """All spellings have one outcome, which is not that of nonsense: so the command has read the argument, and accepted each."""
     backup, numbers = os.path.join(t.dir, "backup"), itertools.count()
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
 
     def outcome(verb, name, text):
         n = next(numbers)

@@ -15,7 +15,7 @@ from support.contents import everything, mailboxes, ordinary_life, same_mail, se
 from support.mail import Imap, Smtp
 from support.members import join
 from support.mload import USERS, deliveries
-from support.restore import backup, restore, verify
+from support.restore import backup, key_save, restore, verify
 from support.smtp import send
 
 MESSAGES = 100000
@@ -107,12 +107,19 @@ def damaged(node, folder):
 
 
 def only_changes(cluster, node, folder):
-    """The point that is restored later consists of a base and a delta."""
+    """A point consists of a base and a delta."""
     c = Imap(node, cluster.users[0])
     c.append("Work", b"Subject: late\r\n\r\n")
     c.logout()
     with open(os.path.join(folder, "points", backup(node, folder)["point"], "manifest")) as f:
         check("\ndelta " in f.read(), "a backup after one new message reads all metadata")
+
+
+def encrypted(node, folder):
+    """The steps before this one need to see the files. Those after it use the default, an encrypted directory."""
+    plain = verify(node, folder)
+    check(backup(node, folder, "--encrypt")["messages"] == plain["messages"] and backup(node, folder)["encrypted"], "it is not encrypted")
+    check(verify(node, os.path.join(folder, "before-encryption")) == plain, "the earlier restore points have changed")
 
 
 def destroyed_and_restored(t, cluster, folder):
@@ -123,8 +130,8 @@ def destroyed_and_restored(t, cluster, folder):
     check("contains a node's data" in text, f"over a node's data: {text}")
     for n in cluster.nodes:
         shutil.rmtree(n.data)
-    with flipped(newest(folder, "points/*/chunks.0000")):
-        text = restore(cluster, first, folder, code=1)
+    with flipped(newest(folder, "before-encryption/points/*/chunks.0000")):
+        text = restore(cluster, first, os.path.join(folder, "before-encryption"), code=1)
         check("corrupt" in text and not os.path.exists(first.data), f"from a damaged state: {text}")
     start = time.monotonic()
     text = restore(cluster, first, folder)
@@ -214,6 +221,7 @@ def deleted_and_restored(t, cluster, folder, before):
 def run(t):
     cluster = t.cluster()
     cluster.add_users(USERS)
+    key_save(cluster.nodes[0])
     ratio = 0 if t.quick else effect(t, cluster, 15)
     if not t.quick:
         cluster.fill({user: MESSAGES // USERS for user in cluster.users})
@@ -222,12 +230,13 @@ def run(t):
     load = threading.Thread(target=deliveries, args=(cluster, 2, 99))
     load.start()
     time.sleep(1)
-    first = backup(cluster.follower(), folder)
+    first = backup(cluster.follower(), folder, "--plain")
     load.join()
     second = interrupted(t, cluster, folder)
     check(second["added"] + first["messages"] >= second["messages"] > second["added"], f"not incremental: {first}, {second}")
     damaged(cluster.nodes[0], folder)
     only_changes(cluster, cluster.nodes[0], folder)
+    encrypted(cluster.nodes[0], folder)
     before, shown = everything(cluster.nodes[0], cluster.users), settings(cluster.nodes[0])
     t.say(f"backups of {first['messages']} and {second['messages']} messages, the second one interrupted, then damaged")
 

@@ -266,7 +266,7 @@ def restores(t, server):
 def run(t):
     server, clock = s3.start(t), Clock(t.dir, t.preset)
     b = Backups(t, server.bucket("backup"), clock.env)
-    places = [Bucket(b.bucket), Directory(os.path.join(t.dir, "plain")), Directory(os.path.join(t.dir, "encrypted"), "--encrypt")]
+    places = [Bucket(b.bucket), Directory(os.path.join(t.dir, "plain"), "--plain"), Directory(os.path.join(t.dir, "encrypted"))]
     damage(b, places, clock)
     drills(b, places, clock)
     frequent_backups(b, clock)

@@ -182,6 +182,7 @@ class Scenario:
     def directory(self):
         path = os.path.join(self.t.dir, "encrypted")
         self.node.ctl("backup", path, "--encrypt")
+        self.node.ctl("storage", "key", "export")  # a directory uses the rotated key only from now on
         again = json.loads(self.node.ctl("backup", path, "--json").stdout)
         check(again["encrypted"] and again["added"] == 0, f"the second run: {again}")
         self.node.ctl("backup", "verify", path)

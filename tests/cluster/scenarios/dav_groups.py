@@ -159,7 +159,7 @@ def life_cycle(t, w, link):
     dee, kept = Dav(w.node, f"dee@{OWN}"), link_add(w, BOB)
     same(names(dee), ["default", "work"], "a later user")
     same([r["detail"] for r in ask(w.node, "user", "references", ANN)["references"] if r["name"] == ALL], ["default", "work"], "references")
-    w.ctl("backup", folder)
+    w.ctl("backup", folder, "--plain")
     w.ctl("calendar", "unshare", ANN, ALL, "--calendar", "default")
     w.ctl("user", "remove", ANN, "--yes")
     same(names(dee), [], "a removed owner")

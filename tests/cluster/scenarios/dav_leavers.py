@@ -147,7 +147,7 @@ def removal(o):
     for uid, organizer, day in ("imported", ned, 12), ("strangers", "gone@example.org", 13), ("outsiders", FAR, 15):
         load(o.node, "calendar", ROOM, meeting(uid, organizer, [ROOM], start=f"203001{day}T120000Z"), imported=1)
     o.settle()
-    o.ctl("backup", backup)
+    o.ctl("backup", backup, "--plain")
     o.ctl("room", "remove", hall, "--yes")
     o.ctl("user", "remove", ned, "--yes")
     o.ctl("restore", backup, "--user", hall)

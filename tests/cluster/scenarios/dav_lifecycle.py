@@ -93,7 +93,7 @@ def room(t, node, ann):
 
     ann.put(path + "weekly.ics", event("weekly", "RRULE:FREQ=WEEKLY")).ok()
     ann.put(path + "single.ics", event("single", start="20300107T100000Z")).ok()
-    node.ctl("backup", folder)
+    node.ctl("backup", folder, "--plain")
     ann.delete(path + "weekly.ics").ok()
     ann.put(path + "new.ics", event("new", start="20300121T093000Z")).ok()
     ann.delete(path + "single.ics").ok()
@@ -139,7 +139,7 @@ def user_restores(node, ann, bob, work, folder):
     node.ctl("calendar", "share", ANN, BOB)
     before, token, bobs = contents(ann), ann.sync(ann.calendar)[1], contents(bob)
     invitations = bob.items(bob.calendars + "inbox/")
-    node.ctl("backup", folder)
+    node.ctl("backup", folder, "--plain")
     ann.delete(work).ok()
     ann.put(ann.contacts + "c.vcf", card("c", "Newer")).ok()
     node.ctl("restore", folder, "--user", ANN, "--mailbox", "INBOX")

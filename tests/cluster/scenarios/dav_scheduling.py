@@ -213,7 +213,7 @@ def reused_attendees(o):
         user_add(o, address)
     o.ann.store(meeting("invited", ANN, everybody)).ok()
     o.settle()
-    o.ctl("backup", backup)
+    o.ctl("backup", backup, "--plain")
     o.ctl("user", "remove", removed, "--yes")
     o.ctl("user", "remove", restored, "--yes")
     o.ctl("user", "rename", renamed, "new." + renamed, "--no-alias", "--yes")
@@ -255,7 +255,7 @@ def later_owners(o):
         user_add(o, address)
     user_add(o, back)
     o.ctl("user", "rename", twice, "new." + twice, "--yes")
-    o.ctl("backup", backup)
+    o.ctl("backup", backup, "--plain")
     for address in revived, back:
         o.ctl("user", "remove", address, "--yes")
         o.ctl("restore", backup, "--user", address)

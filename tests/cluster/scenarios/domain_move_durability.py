@@ -73,20 +73,20 @@ class Backups:
         self.clock.advance(2 * HOUR_S)
         self.expires("unsaved.example")
 
-        self.a.ctl("backup", self.t.folder("backup-a"))
-        self.b.ctl("backup", self.t.folder("backup-b"))
+        self.a.ctl("backup", self.t.folder("backup-a"), "--plain")
+        self.b.ctl("backup", self.t.folder("backup-b"), "--plain")
         check("no-backup" not in notes(self.a, DOMAIN, "b"), "the target's backup is overlooked")
         for domain in "kept.example", "early.example", "late.example":
             self.move(domain)
         check(self.purge_warns("early.example"), "a backup from before the move counts")
-        self.b.ctl("backup", self.t.folder("backup-b"))
+        self.b.ctl("backup", self.t.folder("backup-b"), "--plain")
         check(not self.purge_warns("late.example"), "the purge warns although the target has a backup")
         self.move("last.example")
         self.clock.advance(2 * HOUR_S)
         self.expires("kept.example")
         text = wait_problem(self.a, "domain-copy-kept")[0]
         check("last.example" in text and owner(self.a, "last.example")["state"] == "retained", text)
-        self.b.ctl("backup", self.t.folder("backup-b"))
+        self.b.ctl("backup", self.t.folder("backup-b"), "--plain")
         self.expires("last.example")
         wait_no_problem(self.a, "domain-copy-kept")
 
@@ -101,8 +101,8 @@ def pairing_starts_backups(t, a, b, clock, url):
         if night:
             clock.advance(NIGHT_S)
             wait_metric(a, "backup_age_seconds", lambda age: age >= NIGHT_S, 60)
-        a.ctl("backup", nightly)
-    a.ctl("backup", once)
+        a.ctl("backup", nightly, "--plain")
+    a.ctl("backup", once, "--plain")
     check(len(points("backup", "list")) == 3, "the nightly directory is not the default")
     before = wait_for(lambda: ask(b, "storage", "backup", "status")["point"], 60, "the bucket gets no backup", every=0.2)
     pairing.pair(b.cluster, a.cluster, ("b", "a"), direct=True)  # the inviter's clock decides whether the token has expired

@@ -74,7 +74,7 @@ def run(t):
     refusals(ann, emails["1"]["id"])
     for subject, when in (("1", later), ("2", later), ("3", later), ("3", None)):
         snooze(ann, emails[subject], when)
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
     node.ctl("user", "remove", user, "--yes")
     node.ctl("restore", backup, "--user", user)
     ann = Jmap(node, user)

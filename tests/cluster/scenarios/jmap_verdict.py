@@ -205,5 +205,5 @@ def run(t):
         part(node)
         t.say(part.__name__)
     backup = t.folder("backup")
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
     upgraded(t, backup)

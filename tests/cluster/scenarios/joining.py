@@ -165,7 +165,7 @@ def recovery(first, second, tokens):
 
 def restore(t, restored, old, absent):
     backup, earlier = t.folder("backup"), invite(old, absent)
-    old.ctl("backup", backup)
+    old.ctl("backup", backup, "--plain")
     old.stop()
     restored.stop()
     must(restored, "reset", "--yes")

@@ -59,7 +59,7 @@ def run(t):
     bob.logout()
 
     backup = os.path.join(t.dir, "backup")
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
     node.ctl("restore", backup, "--user", ANN, "--mailbox", LONG, "--to", "Restored")
     check(keywords(ann, "Restored") == messages, "the restore lost keywords")
     ann.do(f'DELETE "{LONG}"')

@@ -283,7 +283,7 @@ class History:
         return "the meeting"
 
     def backup(self, m):
-        self.firm.ctl("backup", self.folder)
+        self.firm.ctl("backup", self.folder, "--plain")
         self.backed_up = {(party, uid): event for party in self.firm.people for uid, (_, event) in party.copies.items()}
         return "of the cluster"
 

@@ -12,7 +12,7 @@ from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
 from support.mailboxes import counts, expunge, message
-from support.restore import restored_node
+from support.restore import key_save, restored_node
 
 REFUSED = 5  # mailctl's exit code
 
@@ -221,26 +221,30 @@ def by_source(cluster, folder):
     check(api.call("user restore", user=renamed, source=folder)["present"] == 2, "a renamed user's mail is not found")
 
 
-def other_cluster(t, folder, user):
+def other_cluster(t, folder, key_file, user):
     """The first account of each cluster has the same id."""
     cluster = t.cluster(nodes=1)
     check(cluster.add_users(1) == [user], "the test needs the same first user")
     r = cluster.nodes[0].ctl("restore", folder, "--user", user, ok=False)
-    check(r.returncode == REFUSED, f"an account of another cluster is taken for the same: {r}")
+    check(r.returncode and "storage key import" in r.stderr, f"without the other cluster's keys: {r}")
+    cluster.nodes[0].ctl("storage", "key", "import", "--key-file", key_file)
+    r = cluster.nodes[0].ctl("restore", folder, "--user", user, ok=False)
+    check(r.returncode == REFUSED and "now belongs to" in r.stderr, f"an account of another cluster is taken for the same: {r}")
 
 
 def without_keys(t):
     """The backup names the key of the renewal, which the restored node will never have."""
     cluster, folder = t.cluster(nodes=1), os.path.join(t.dir, "keyless")
     cluster.nodes[0].ctl("cluster", "renew")
-    cluster.nodes[0].ctl("backup", folder, "--no-keys")
-    point = json.loads(restored_node(cluster, folder).ctl("backup", folder + "-next", "--json").stdout)["point"]
+    cluster.nodes[0].ctl("backup", folder, "--no-keys", "--plain")
+    point = json.loads(restored_node(cluster, folder).ctl("backup", folder + "-next", "--plain", "--json").stdout)["point"]
     check("keys" in os.listdir(os.path.join(folder + "-next", "points", point)), "the next backup lacks the keys")
 
 
 def run(t):
     cluster = t.cluster()
     users, node, folder = cluster.add_users(5), cluster.nodes[0], os.path.join(t.dir, "backup")
+    key_file = key_save(node)
     backup_age(cluster, folder)
     hidden_directory(t, node)
     since(node, folder, users[0])
@@ -249,6 +253,6 @@ def run(t):
     full_users(node, folder + "-full")
     by_source(cluster, folder + "-source")
     cluster.verify()
-    other_cluster(t, folder, users[0])
+    other_cluster(t, folder, key_file, users[0])
     backup_commands.run(t, cluster)
     without_keys(t)

@@ -21,7 +21,7 @@ def restore_on(node, backup):
 def run(t):
     cluster, backup = t.cluster(), t.folder("backup")
     first, *old = cluster.nodes
-    first.ctl("backup", backup)
+    first.ctl("backup", backup, "--plain")
 
     def serve(domain):
         wait_for(lambda: old[0].ctl("domain", "add", domain, ok=False).returncode == 0, 60, "the running cluster has stopped")

@@ -58,7 +58,7 @@ def backup_fetches_from_a_peer(cluster, messages, backup):
     corrupt(node, messages[-1])
     node.start()
     cluster.wait_well()
-    code, result = ctl_json(node, "backup", backup)
+    code, result = ctl_json(node, "backup", backup, "--plain")
     check(code == 0 and result["lost"] == 0, f"the backup omits a body that a peer has: {result}")
     node.configure("store", scrub_interval_s=1)
 
@@ -91,9 +91,9 @@ def repaired_from_a_backup(t, cluster, user, messages, backup):
     wait_alert(first, "bodies-lost", "page")
     fetch_is_refused(first, user, 2)
     incomplete = os.path.join(cluster.dir, "incomplete")
-    check("backup is incomplete" in first.ctl("backup", incomplete).stdout, "an incomplete backup does not say so")
+    check("backup is incomplete" in first.ctl("backup", incomplete, "--plain").stdout, "an incomplete backup does not say so")
     check(ctl_json(first, "backup", "verify", incomplete)[0] == 1, "an incomplete backup verifies")
-    code, result = ctl_json(first, "backup", "run", incomplete, "--drill")
+    code, result = ctl_json(first, "backup", "run", incomplete, "--plain", "--drill")
     check((code, result["drill"]["lost"]) == (1, 2), f"a backup with a drill that fails: {code} {result}")
     result = ctl_json(first, "restore", incomplete, "--user", user)[1]
     check((result["repaired"], result["lost"]) == (0, 2), f"restore from the incomplete backup: {result}")

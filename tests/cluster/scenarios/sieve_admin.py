@@ -179,7 +179,7 @@ def apply_and_export(w):
 def restore(w):
     ann, backup = f"ann@{DOMAIN}", str(w.dir / "backup")
     before = sorted(sieve_lines(w))
-    w.raw("backup", backup)
+    w.raw("backup", backup, "--plain")
     w.raw("user", "remove", ann, "--yes")
     w.raw("restore", backup, "--user", ann)
     equal(sorted(sieve_lines(w)), before)
@@ -234,7 +234,7 @@ def set_by_user(w):
     equal(sends("staff"), (1, 1))
     w.raw("user", "unlock", una)
     equal((w.json("apply", "-", data=exported)["made"], set_by()), (2, ["user", "user"]))
-    w.raw("backup", backup)
+    w.raw("backup", backup, "--plain")
     w.raw("user", "remove", una, "--yes")
     w.raw("restore", backup, "--user", una)
     equal(set_by(), ["user", "user"])

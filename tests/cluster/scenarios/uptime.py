@@ -45,7 +45,7 @@ def events(t, cluster):
     wait_for(new.ready, 60, "the old leader does not return")
     restart_with_history(old, 0, 0, release=b"0.0.1")
     wait_listed(new, "events", "upgrade", f"{old.name} changed from version 0.0.1 to")
-    new.ctl("backup", os.path.join(t.dir, "backup"))
+    new.ctl("backup", os.path.join(t.dir, "backup"), "--plain")
     new.ctl("backup", "drill")
     check(len(wait_listed(new, "events", "drill", "passed")) == 1, "the drill is listed more than once")
 
@@ -165,7 +165,7 @@ def run(t):
     replace_all(cluster)
     check_kept(cluster.nodes[0], "after the replacement of every node")
     backup = os.path.join(t.dir, "last-backup")
-    cluster.nodes[0].ctl("backup", backup)
+    cluster.nodes[0].ctl("backup", backup, "--plain")
     node = restored_node(cluster, backup)
     check_kept(node, "after a restore")
     t.say("the records survived new nodes and a restore")

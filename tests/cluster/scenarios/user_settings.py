@@ -70,7 +70,7 @@ def files(t, node):
     exported = node.ctl("export").stdout
     check('"name": "Ann Tan-Lee"' in exported and '"protocols": {"pop3": "off"}' in exported, exported)
     backup = t.folder("backup")
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
 
     node.ctl("user", "name", ANN, "")
     node.ctl("domain", "protocols", "example.org", "--pop3", "default")

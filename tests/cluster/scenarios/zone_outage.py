@@ -35,7 +35,7 @@ class Requests:
         self.owner, self.sender, self.canceler, self.restored = (sites.new_user() for _ in range(4))
         for user in self.owner, self.restored:
             with_message(self.node, user).logout()
-        self.node.ctl("backup", f"{self.dir}/backup")
+        self.node.ctl("backup", f"{self.dir}/backup", "--plain")
         self.expunge(self.restored)
         self.old_email, _ = scheduled(Jmap(self.node, self.sender), self.sender)
         self.token = ask(self.node, "token", "add", "provisioning", "--role", "administrator")["token"]
@@ -162,7 +162,7 @@ def revoking_works(sites, user, thief):
 
 
 def backups_work(sites):
-    sites.follower.ctl("backup", f"{sites.cluster.dir}/during")
+    sites.follower.ctl("backup", f"{sites.cluster.dir}/during", "--plain")
     point = ask(sites.follower, "storage", "backup", "run")["point"]
     check(point in sites.leader.ctl("--json", "storage", "backup", "status").stdout, "the backup is not recorded")
 

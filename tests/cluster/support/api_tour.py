@@ -280,7 +280,7 @@ def storage(api):
 
 def members(t, api, cluster):
     unused = f"127.0.0.1:{closed_port(api)}"
-    api.node.ctl("backup", t.folder("backup"))
+    api.node.ctl("backup", t.folder("backup"), "--plain")
     rows(api, "backup status", "backups")
     source = rows(api, "backup sources", "sources")[0]["source"]
     api.call("user restore", user=ANN, source=source, point=rows(api, "backup points", "points", source=source)[0]["point"])

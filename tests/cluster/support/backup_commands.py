@@ -12,6 +12,7 @@ from support.laptop import Laptop
 from support.mail import Imap
 from support.mailboxes import counts, message
 from support.mailctl import ask
+from support.restore import key_save
 
 USAGE, NOT_FOUND, REFUSED = 2, 3, 5
 READERS = ["list"], ["verify"], ["restore", "--yes"]
@@ -40,7 +41,7 @@ def directories(t, node, user):
     for words in ["run"], ["drill"], *READERS:
         refused(node, NOT_FOUND, "backup set", *words)
     folder = os.path.join(t.dir, "regular")
-    first = ask(node, "backup", "run", folder, "--no-keys")["point"]
+    first = ask(node, "backup", "run", folder, "--no-keys", "--plain")["point"]
     second = round_trip(node, user, "Directory")["point"]
     check("keys" not in os.listdir(os.path.join(folder, "points", second)), "a run without the directory's name has added keys")
     rows = [(row["kind"], row["point"]) for row in ask(node, "backup", "status")["backups"] if row["folder"] == folder]
@@ -58,10 +59,10 @@ def named_like_subcommands(t, node):
     t.folder("cwd/run/lock")
     check(in_place("run")["point"] == ask(node, "backup", "list")["points"][-1]["point"], "./run hides the subcommand")
     folder = t.folder("cwd/restore")
-    in_place("restore")
+    in_place("restore", "--plain")
     point = in_place("restore", "--keep", "1")["point"]
     check([p["point"] for p in ask(node, "backup", "list", folder)["points"]] == [point], "the directory has lost its meaning")
-    in_place("remote")
+    in_place("remote", "--plain")
     for words in ["run"], *READERS:
         refused(node, USAGE, "several backup directories", *words)
 
@@ -74,6 +75,7 @@ def vanished(t):
 
     def problems():
         return " ".join(json.loads(node.ctl("status", "--json", ok=False).stdout)["problems"])
+    key_save(node)
     for folder in kept, gone:
         node.ctl("backup", "run", folder)
     shutil.rmtree(gone)

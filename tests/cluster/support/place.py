@@ -39,6 +39,7 @@ class Place(Machine):
             command = command.replace("terms=agreed", f"terms=agreed directory={self.directory}")
         command = command.replace("/etc/merlion/maild.conf", self.node.conf)
         command = command.replace("/var/lib/merlion-backup", os.path.join(self.cluster.dir, "backup"))
+        command = command.replace("/root/storage.key", os.path.join(self.cluster.dir, "storage.key"))
         command = re.sub(r"/var/lib/merlion\b", self.node.data, command)
         return command if "--config" in command else re.sub(r"^maild \w+", rf"\g<0> --config {self.node.conf}", command)
 
@@ -78,7 +79,7 @@ class Place(Machine):
     def setup(self, words, token):
         """deploy/merlion-setup, where maild.conf is there."""
         if "--restore" in words:
-            super().feed(f"maild restore {words[-1]}", "")
+            super().feed(f"maild restore {' '.join(words[1:])}", "")
         member = os.path.exists(os.path.join(self.node.data, "node"))
         self.node.start()
         if not member:

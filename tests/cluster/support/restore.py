@@ -8,13 +8,27 @@ import time
 from support.cluster import check, wait_for
 
 
+def key_save(node):
+    """Saves the storage keys, so that new backup directories are encrypted. The restores below then use them. Returns the file."""
+    path = os.path.join(node.cluster.dir, "storage.key")
+    with open(path, "w") as f:
+        f.write(node.ctl("storage", "key", "export").stdout)
+    return path
+
+
+def key_options(cluster):
+    path = os.path.join(cluster.dir, "storage.key")
+    return ["--key-file", path] if os.path.exists(path) else []
+
+
 def restored_node(cluster, backup):
     """Kills all nodes, and returns the first one, which serves the backup by itself."""
     node = cluster.nodes[0]
     for n in cluster.nodes:
         n.kill()
     shutil.rmtree(node.data)
-    subprocess.run([os.path.join(cluster.build, "maild"), "restore", "--config", node.conf, backup], check=True, capture_output=True)
+    subprocess.run([os.path.join(cluster.build, "maild"), "restore", "--config", node.conf, backup, *key_options(cluster)], check=True,
+                   capture_output=True)
     node.start()
     wait_for(node.ready, 60, "the restored node does not serve")
     return node
@@ -34,7 +48,7 @@ def verify(node, folder, code=0):
 
 
 def restore(cluster, node, folder, code=0):
-    r = subprocess.run([os.path.join(cluster.build, "maild"), "restore", "--config", node.conf, folder], text=True,
+    r = subprocess.run([os.path.join(cluster.build, "maild"), "restore", "--config", node.conf, folder, *key_options(cluster)], text=True,
                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=1800)
     check(r.returncode == code, f"maild restore ends with {r.returncode}: {r.stdout}")
     return r.stdout
@@ -52,7 +66,7 @@ def offline(node, verb, *words, is_paired=True):
 
 
 def backup_point(node, folder):
-    return folder, "--point", json.loads(node.ctl("--json", "backup", folder).stdout)["point"]
+    return folder, "--point", json.loads(node.ctl("--json", "backup", folder, "--plain").stdout)["point"]
 
 
 def destroy(node):

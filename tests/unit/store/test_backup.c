@@ -547,13 +547,10 @@ static int fenced(void *arg, struct err_detail *e)
 static void test_encrypted_refusals(void **state)
 {
     struct bench *t = *state;
-    const char *plain = folder_make();
     struct backup *b;
     mail(t, 1, 10);
-    run_well(t, plain);
     t->s.encrypt = true;
     t->s.scratch = folder_make();
-    assert_int_equal(run(t, plain), ERR_EXISTS);
     run_well(t, t->dir);
     shell_in(t->dir, "! grep -r -e 'x.org' -e 'the keys' %s", "backup-*");
     assert_int_equal(backup_open(&(struct backup_place){.dir = t->dir}, NULL, &b, &t->e), ERR_STALE);
@@ -566,6 +563,38 @@ static void test_encrypted_refusals(void **state)
     assert_int_equal(check(t, t->dir, NULL, 10), 0);
     t->s.cluster_id = 8;
     assert_int_equal(run(t, t->dir), ERR_CONFLICT);
+}
+
+/* Wherever a conversion stops, the directory stays plain. Afterwards both backups can be read. */
+static void test_conversion(void **state)
+{
+    struct bench *t = *state;
+    struct backup_directory d;
+    mail(t, 1, 10);
+    run_well(t, t->dir);
+    mail(t, 20, 5);
+    t->s.encrypt = true;
+    t->s.scratch = folder_make();
+    t->s.reserve_bytes = UINT64_MAX;
+    assert_int_equal(run(t, t->dir), ERR_NOSPACE);
+    shell_in(t->dir, "! ls | grep %s", "backup-");
+    t->s.reserve_bytes = 0;
+    for (t->stop_at = 1; run(t, t->dir) != 0; t->stop_at++) {
+        assert_int_equal(backup_directory_read(t->dir, &d, &t->e), 0);
+        assert_true(d.is_plain && t->stop_at < 1000);
+        assert_int_equal(check(t, t->dir, NULL, 10), 0);
+    }
+    assert_true(t->stop_at > 2);
+    t->stop_at = 0;
+    /* As if the node had died before it moved the plain backup. */
+    shell_in(t->dir, "mv %s/points " BACKUP_BEFORE_ENCRYPTION "/bodies .", BACKUP_BEFORE_ENCRYPTION);
+    assert_int_equal(check(t, t->dir, NULL, 15), 0);
+    run_well(t, t->dir);
+    assert_int_equal(backup_directory_read(t->dir, &d, &t->e), 0);
+    assert_true(d.is_encrypted && d.has_plain_points);
+    assert_int_equal(check(t, path_in(t->dir, BACKUP_BEFORE_ENCRYPTION), NULL, 10), 0);
+    shell_in(t->dir, "rm -r %s && ! grep -r -e x.org -e 'the keys' .", BACKUP_BEFORE_ENCRYPTION);
+    assert_int_equal(check(t, t->dir, NULL, 15), 0);
 }
 
 /* ---- what lasts ---- */
@@ -658,6 +687,7 @@ int main(void)
                                        TEST(test_number),
                                        TEST(test_space),
                                        TEST(test_encrypted_deaths),
-                                       TEST(test_encrypted_refusals)};
+                                       TEST(test_encrypted_refusals),
+                                       TEST(test_conversion)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,119 @@
+"""Backup directories are encrypted once the key is saved, and the plain ones of the previous release continue until the operator chooses."""
+import glob
+import os
+import shutil
+import subprocess
+
+from support import upgrading
+from support.cluster import check, wait_for
+from support.mail import Imap
+from support.mailboxes import counts, message
+from support.mailctl import ask
+from support.restore import backup, key_save, restore, restored_node, verify
+
+USAGE, REFUSED = 2, 5
+PROBLEM, NOTICE, KEY_PROBLEM = "backup-not-encrypted", "backup-plain-points", "backup-key-not-exported"
+
+
+def refused(node, code, text, *words):
+    r = node.ctl("backup", *words, ok=False)
+    check(r.returncode == code and text in r.stderr, f"backup {words}: {r}")
+
+
+def wait_reports(node, *codes):
+    """Waits until these are all problems and notices about backups."""
+    def reports():
+        status = node.cluster.status_now(node)
+        return {code for code in status["codes"] + [n["code"] for n in status["notices"]] if code.startswith("backup-")}
+    wait_for(lambda: reports() == set(codes), 30, lambda: f"status reports {reports()}, expected {codes}", every=0.2)
+
+
+def one_message(cluster):
+    user = cluster.add_users(1)[0]
+    c = Imap(cluster.nodes[0], user)
+    c.append("INBOX", message("salary"))
+    c.logout()
+    return user
+
+
+def names_user(folder, user):
+    return subprocess.run(["grep", "-rqF", user, folder]).returncode == 0
+
+
+def new_directory(t):
+    cluster = t.cluster(nodes=1)
+    node, user = cluster.nodes[0], one_message(cluster)
+    folder, key_file = t.folder("new"), os.path.join(cluster.dir, "storage.key")
+    for words in [folder], ["run", folder, "--keep", "14"], [folder, "--no-keys"]:
+        refused(node, REFUSED, "--key-to FILE", *words)
+    refused(node, USAGE, "inside the backup", folder, "--key-to", os.path.join(folder, "key"))
+    refused(node, USAGE, "cannot be combined", folder, "--plain", "--key-to", key_file)
+    check(not os.listdir(folder) and not os.path.exists(key_file), "a refused backup has left files")
+
+    check(backup(node, t.folder("early"), "--encrypt")["encrypted"], "--encrypt needs a saved key")
+    wait_reports(node, KEY_PROBLEM)
+    refused(node, REFUSED, "--key-to FILE", folder)
+    result = ask(node, "backup", "run", folder, "--key-to", key_file, "--drill")
+    check(result["encrypted"] and result["drill"]["passed"] and key_file in str(result["notes"]), result)
+    check(os.stat(key_file).st_mode & 0o777 == 0o600 and not names_user(folder, user), "the key or the backup can be read")
+    wait_reports(node)
+    refused(node, REFUSED, "is encrypted", folder, "--plain")
+    refused(node, REFUSED, "File exists", folder, "--key-to", key_file)
+
+    node.ctl("storage", "key", "rotate")
+    node.ctl("cluster", "renew")
+    wait_reports(node, KEY_PROBLEM)
+    refused(node, REFUSED, "--key-to FILE", t.folder("later"))
+    backup(node, folder)
+    node = restored_node(cluster, folder)  # with the file from before the rotation
+    check(counts(node, user) == {"INBOX": 1}, "the mail is not restored")
+    key_save(node)
+    check(backup(node, folder)["encrypted"] and backup(node, t.folder("later"))["encrypted"], "a restored cluster does not encrypt")
+    wait_reports(node)
+    node.kill()
+    shutil.rmtree(node.data)
+    os.remove(key_file)
+    check("--key-file" in restore(cluster, node, folder, code=1), "a restore without the key does not ask for it")
+
+
+def plain_directories(t):
+    cluster = upgrading.previous_cluster(t, nodes=1)
+    node, user = cluster.nodes[0], one_message(cluster)
+    nightly, keyless, deleted = (t.folder(name) for name in ("nightly", "keyless", "deleted"))
+    for words in [nightly], [keyless, "--no-keys"], [deleted]:
+        backup(node, *words)
+    upgrading.upgrade(cluster)
+    wait_reports(node, PROBLEM)
+    for folder in nightly, keyless:
+        result = backup(node, folder, "--keep", "14")
+        check(not result["encrypted"] and result["points"] == 2 and "--plain" in str(result["notes"]), result)
+    check(not glob.glob(keyless + "/points/*/keys") and len(glob.glob(nightly + "/points/*/keys")) == 2, "keys were added or left out")
+
+    shutil.rmtree(deleted)
+    backup(node, keyless, "--plain")
+    refused(node, REFUSED, "--key-to FILE", nightly, "--encrypt")
+    result = backup(node, nightly, "--key-to", os.path.join(cluster.dir, "storage.key"), "--keep", "1")
+    before = os.path.join(nightly, "before-encryption")
+    check(result["encrypted"] and not result["points_vanished"] and before in str(result["notes"]), result)
+    check(len(ask(node, "backup", "list", before)["points"]) == 2 and verify(node, before)["messages"] == 1, "plain points are lost")
+    wait_reports(node, NOTICE)
+
+    upgrading.roll_back(cluster)
+    check(backup(node, nightly)["encrypted"] and not backup(node, keyless, "--no-keys")["encrypted"], "the previous release differs")
+    upgrading.upgrade(cluster)
+    upgrading.finalize(cluster)
+    check("WARNING" not in str(backup(node, keyless)["notes"]), "the choice of --plain is forgotten")
+    backup(node, keyless, "--encrypt")
+    check("no keys for the cluster's secrets" in str(ask(node, "backup", "drill", keyless)["notes"]), "encrypting has added the keys")
+    for folder in nightly, keyless:
+        check(names_user(folder, user), "the plain points are gone")
+        shutil.rmtree(os.path.join(folder, "before-encryption"))
+        backup(node, folder)
+        check(not names_user(folder, user), "an encrypted directory has plain data")
+    wait_reports(node)
+    check(counts(restored_node(cluster, nightly), user) == {"INBOX": 1}, "the mail is not restored")
+
+
+def run(t):
+    new_directory(t)
+    plain_directories(t)
