@@ -39,6 +39,7 @@ def forwarded(w, envelope, sender, to, **more):
 
 
 def forged_senders(w):
+    w.ctl("domain", "spoofing", "cluster", "--except", TRUSTED)  # with only the trust entry, a user's forward would replace From
     for to, fallback in (ANN, ANN), (LIST, "postmaster@a.example"):
         forwarded(w, BOSS, BOSS, to, source=BANK)
         for sender in BOSS, BOSS.upper(), "x@news.bank.example":
@@ -49,6 +50,7 @@ def forged_senders(w):
             forwarded(w, fallback, sender, to)
         forwarded(w, "SRS0=.*@bank.example", PAT, to, author=PAT)
         w.set("queue.srs", "auto")
+    w.ctl("domain", "spoofing", "cluster", "--except", "none")
     forwarded(w, SRS, BOSS, f"{BANK_LIST} {LIST}")  # they have the same target
     check(inbound(w, "released", BOSS, f"{LIST} boss@a.example", source=STRANGER) is None, "junk is refused")
     quarantined(w, "client@far.example")
@@ -271,7 +273,7 @@ def run(t):
     w.dns.records["bank.example"] = [("TXT", f"v=spf1 ip4:{BANK} -all")]
     w.domain("a.example")
     w.domain("bank.example")
-    w.ctl("domain", "spoofing", "cluster", "--except", TRUSTED)
+    w.ctl("sender", "trust", TRUSTED, "--for", "a.example")
     w.ctl("user", "forward", w.user(ANN), "client@far.example")
     for alias, target in (LIST, "client"), (BANK_LIST, "client"), ("other@a.example", "other"):
         w.ctl("alias", "add", alias, f"{target}@far.example")
