@@ -3,11 +3,11 @@
 
 #include "node/transport/inbound/checks/checks.h"
 
-static const struct effect scanners = {
-    "virus-scanners",
-    "While one of these milters is down, its node defers inbound and submitted mail, and mail beyond its limits is not accepted. "
-    "Exempt a spam filter with `mailctl settings add filter.spam_milters MILTER`",
-    "milter", "milters"};
+static const struct effect scanners = {"virus-scanners",
+                                       "While one of these milters is down, its node defers inbound and submitted "
+                                       "mail, and mail beyond its limits is not accepted. "
+                                       "Exempt a spam filter with `mailctl settings add filter.spam_milters MILTER`",
+                                       "milter", "milters"};
 
 void upgrade_affected_scanners(struct preview *p)
 {

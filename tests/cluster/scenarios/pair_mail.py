@@ -163,6 +163,7 @@ def authors(a, b, _):
     a.set("check.mail", "yes")
     a.set("queue.sender", "any")
     submit(a, "any-sender", ANN, eva, boss)
+    submit(a, "any-without-policy", ANN, eva, BOB)
     a.set("queue.sender", "")
     a.settle()
     b.set("check.dmarc", "mark")
@@ -171,6 +172,7 @@ def authors(a, b, _):
     b.set("check.dmarc", "")
     same(placed(b, eva), {**dict.fromkeys(("own", "own-resent", "own-redirected", "resent", "on-behalf"), ("inbox", "local")),
                           **dict.fromkeys(("outsider", "unchecked", "any-sender"), ("junk", "fail")),
+                          "any-without-policy": ("junk", "unverified"),
                           "no-policy": ("inbox", "unverified"), "marked": ("inbox", "fail"), "relay-resent": ("inbox", None)},
          "folders and verdicts")
     b.report(eva, "resent", f'via {ANN}" <{ANN}>'.encode())

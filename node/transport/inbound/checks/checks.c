@@ -9,14 +9,21 @@ enum { TICK_MS = 250, SILENT_RUNS = 10 };
 /* For the client's name. It decides nothing here, but filters hold it against mail when there is none. */
 enum { REVERSE_MS = 500, REVERSE_FILTERED_MS = 3000 };
 
+/* This cluster's users cannot put a colleague into From. A paired cluster's queue.sender, or its earlier release, may let them. */
+static void step_spoofing_paired(struct run *r)
+{
+    if (r->check->is_paired)
+        step_spoofing(r);
+}
+
 /* A user's own rules will be a step behind the verdict. */
 enum { STEPS_MAX = 8 }; /* and a NULL */
 typedef void step(struct run *r);
 static step *const incoming[STEPS_MAX] = {step_ask,      step_verify,  step_align, step_doubt,
                                           step_spoofing, step_milters, step_decide};
 static step *const outgoing[STEPS_MAX] = {step_ask_filter, step_milters, step_decide_outgoing};
-static step *const on_behalf[STEPS_MAX] = {step_ask_on_behalf, step_verify,  step_align,
-                                           step_doubt,         step_milters, step_decide_outgoing};
+static step *const on_behalf[STEPS_MAX] = {step_ask_on_behalf,   step_verify,  step_align,          step_doubt,
+                                           step_spoofing_paired, step_milters, step_decide_outgoing};
 
 static const struct dns_answer silence = {.result = DNS_TEMPORARY, .why = "timed out"};
 

@@ -75,9 +75,9 @@ static void author_judge(struct run *r)
     struct check *k = r->check;
     bool is_spam = !r->filter.status && r->filter.answer.advice == FILTER_JUNK;
     enum check_verdict dmarc = author_verdict(r);
-    if ((dmarc != CHECK_TAKE || is_spam) && k->verdict == CHECK_TAKE)
+    k->forged = dmarc != CHECK_TAKE || r->spoofing != CHECK_TAKE;
+    if ((k->forged || is_spam) && k->verdict == CHECK_TAKE)
         k->verdict = CHECK_JUNK;
-    k->forged = dmarc != CHECK_TAKE;
     k->author = report_verdict(r);
     report_results(r, &k->results);
     int n = flagged_write(r, dmarc, is_spam ? CHECK_JUNK : CHECK_TAKE);

@@ -77,8 +77,8 @@ static uint64_t scanned_bytes(const struct check *k)
 
 static void pattern_send(struct run *r, uint64_t padding, void (*done)(struct milter_call *m))
 {
-    buf_append_str(&r->header, MILTER_PROBE_HEADER
-                   "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=test\r\n\r\n");
+    buf_append_str(&r->header,
+                   MILTER_PROBE_HEADER "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=test\r\n\r\n");
     r->milter = (struct milter_call){
         .mail = milter_probe_mail(), .host = r->check->host, .header = &r->header, .next = padding_next, .done = done};
     r->milter.mail.body_n = padding + sizeof PATTERN - 1;
