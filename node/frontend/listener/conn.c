@@ -6,6 +6,7 @@
 #include "base/task.h"
 #include "node/frontend/listener/compress.h"
 #include "node/frontend/listener/probe_sockets.h"
+#include "node/core/runtime/proxy_trust.h"
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/core/runtime/client.h"
 #include "protocol/backend_auth.h"
@@ -615,14 +616,6 @@ void conn_input_ended(struct conn *c)
 
 static const struct stream_events events = {on_read, on_drained, on_tls_ready, on_closed};
 
-static bool trusted(const struct listener_config *l, const char *address)
-{
-    for (unsigned i = 0; i < l->trusted_n; i++)
-        if (network_has(&l->trusted[i], address))
-            return true;
-    return false;
-}
-
 static struct conn *conn_new(struct worker *w, struct listener *l)
 {
     struct conn *c = mem_zalloc(sizeof *c);
@@ -669,7 +662,7 @@ void conn_open(struct worker *w, struct listener *l, int fd)
     c->is_own = c->is_watched = c->marked = probe_socket_is_peer(fd);
     if (!l->config.proxy || c->is_own) {
         conn_begin(c);
-    } else if (!trusted(&l->config, c->address)) {
+    } else if (!proxy_is_trusted(l->config.trusted, l->config.trusted_n, c->address)) {
         counter_add(l->all->refused_proxy, 1);
         conn_watch(c, false);
         conn_close(c, 0, "not a trusted proxy");

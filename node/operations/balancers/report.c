@@ -13,10 +13,11 @@ enum { FRESH_MIN_MS = 5000, FREQUENT_MS = 1000 };
 
 /* ---- this node's report ---- */
 
-/* A load balancer cannot use a listener on loopback. */
+/* A load balancer cannot use a listener on loopback, unless the shared address is there too. */
 static bool is_offered(const struct config *c, const struct listener_config *l)
 {
-    return c->clients && l->proxy && !domain_address_is_loopback(l->address);
+    const bool is_shared_here = c->shared_address && domain_address_is_loopback(c->shared_address);
+    return c->clients && l->proxy && (is_shared_here || !domain_address_is_loopback(l->address));
 }
 
 static json_t *ports_describe(const struct config *c, const struct ways_node *node)

@@ -6,11 +6,14 @@
 #include "io/loop.h"
 #include "io/resolver.h"
 #include "node/core/cluster/problems.h"
+#include "node/core/runtime/proxy_trust.h"
+#include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/balancers/decisions.h"
 #include "node/operations/balancers/inventory.h"
 #include "node/operations/balancers/knock.h"
 #include "node/operations/balancers/local_balancer.h"
 #include "node/operations/balancers/report.h"
+#include "node/operations/balancers/sources.h"
 #include "node/operations/balancers/view.h"
 #include "node/transport/domain/topology.h"
 
@@ -42,6 +45,7 @@ struct ways {
     struct local_balancer local;
     struct ways_node node;
     json_t *all, *view;        /* the reports, and what follows from them */
+    json_t *sources;           /* sources.h */
     json_t *failed;            /* {SHARED: {PORT: true}}, see report.h */
     json_t *notices, *noticed; /* those that have lasted; {text: since when} */
     int64_t ticked_ms, awake_ms, update_ms;
@@ -334,6 +338,7 @@ static void update(struct ways *w, const struct replication_now *now)
     way_reports_own_set(&w->reports, now->id, report_make(w));
     json_decref(w->all);
     w->all = way_reports_all(&w->reports, v, &is_complete);
+    balancer_sources_update(&w->sources, w->config, &w->reports, v);
     view_update(w, setting_value(v, SETTING_BALANCER_ADDRESSES));
     const bool is_removed = now->refused == ERR_DENIED || (now->applied > 0 && !now->syncing && w->node.is_listening &&
                                                            store_member_get(v, now->id, &record) == ERR_NOTFOUND);
@@ -393,6 +398,21 @@ uint64_t ways_member(const struct ways *w, const char *name)
 void ways_notices(const struct ways *w, json_t *notices)
 {
     json_array_extend(notices, w->notices);
+}
+
+void ways_each_losing_trust(const struct ways *w, void (*visit)(void *arg, const char *address), void *arg)
+{
+    struct balancer_list checkers;
+    proxy_watch_balancers(w->watch, &checkers);
+    for (unsigned i = 0; i < checkers.n; i++) {
+        bool loses = false;
+        for (unsigned k = 0; k < w->config->listener_n && !loses; k++) {
+            const struct listener_config *l = &w->config->listeners[k].listener;
+            loses = l->proxy && proxy_trust_will_end(l->trusted, l->trusted_n, checkers.addresses[i]);
+        }
+        if (loses)
+            visit(arg, checkers.addresses[i]);
+    }
 }
 
 bool ways_stands_aside(const struct ways *w)
@@ -463,6 +483,7 @@ struct ways *ways_new(struct services *s, const struct config *c, struct loop *l
                        .knocks = knocks_new(&loop->uv),
                        .reports = {.services = s, .home = &loop->queue},
                        .view = json_array(),
+                       .sources = balancer_sources_load(c),
                        .failed = json_object(),
                        .notices = json_array()};
     if (c->shared_address)
@@ -487,6 +508,7 @@ void ways_free(struct ways **wp)
     json_decref(w->failed);
     json_decref(w->notices);
     json_decref(w->noticed);
+    json_decref(w->sources);
     mem_free(w);
     *wp = NULL;
 }

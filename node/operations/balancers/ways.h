@@ -1,5 +1,5 @@
 /* The ways in to the cluster: each load balancer, address and port, as other machines see it (docs/guide/load-balancers.md). The
- * state is in memory only. Main thread, unless noted.
+ * state is in memory only, except for that of sources.h. Main thread, unless noted.
  *
  *   knock ─────────┐                                     ┌──► mailctl balancer status, notices, problems
  *   health checks ─┼──► report ──► all members ──► view ─┼──► node ok-to-stop
@@ -39,6 +39,8 @@ const json_t *ways_view(const struct ways *w);
 /* The ID of the member that reports under this name, or 0. */
 uint64_t ways_member(const struct ways *w, const char *name);
 void ways_notices(const struct ways *w, json_t *notices);
+/* Visits the machines that request this node's health checks, and whose PROXY headers format 8 no longer accepts. Any thread. */
+void ways_each_losing_trust(const struct ways *w, void (*visit)(void *arg, const char *address), void *arg);
 /* This node's load balancer must not have the shared address now. */
 bool ways_stands_aside(const struct ways *w);
 /* Another node's probe reaches the service from outside the machine of the load balancer. */

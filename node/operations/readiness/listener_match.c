@@ -1,5 +1,7 @@
 #include "node/operations/readiness/listener_match.h"
 
+#include "node/core/runtime/proxy_trust.h"
+
 #define RESTART " in maild.conf, and restart maild"
 
 unsigned listener_duties(const struct listener_config *l)
@@ -45,10 +47,7 @@ const struct config_listener *listener_counterpart(const struct config *c, const
 
 bool listener_takes_header_from(const struct config_listener *l, const char *balancer)
 {
-    for (unsigned i = 0; l && l->listener.proxy && i < l->listener.trusted_n; i++)
-        if (network_has(&l->listener.trusted[i], balancer))
-            return true;
-    return false;
+    return l && l->listener.proxy && proxy_is_trusted(l->listener.trusted, l->listener.trusted_n, balancer);
 }
 
 /* Do most nodes have such a listener? balancer: and does it take a PROXY header from there? */

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "node/core/runtime/proxy_trust.h"
 
 #include <pthread.h>
 
@@ -16,7 +17,10 @@ struct observed {
 };
 
 struct balancers {
-    struct network *configured;
+    struct proxy_list {
+        struct network networks[PROXY_NETWORKS_MAX];
+        unsigned n;
+    } * configured; /* one for each listener */
     unsigned configured_n;
     pthread_mutex_t lock; /* for the rest */
     struct observed observed[BALANCERS_MAX];
@@ -42,9 +46,10 @@ void balancers_free(struct balancers **b)
 
 void balancers_configure(struct balancers *b, const struct network *networks, unsigned n)
 {
-    b->configured = mem_realloc(b->configured, (b->configured_n + n + 1) * sizeof *networks);
-    for (unsigned i = 0; i < n; i++)
-        b->configured[b->configured_n++] = networks[i];
+    b->configured = mem_realloc(b->configured, (b->configured_n + 1) * sizeof *b->configured);
+    struct proxy_list *list = &b->configured[b->configured_n++];
+    for (list->n = 0; list->n < n; list->n++)
+        list->networks[list->n] = networks[list->n];
 }
 
 static enum balancer_sign sign_of(const struct observed *o, int64_t now_ms)
@@ -124,7 +129,7 @@ enum balancer_sign balancers_find(struct balancers *b, const char *address, int6
 {
     struct network parsed;
     for (unsigned i = 0; i < b->configured_n; i++)
-        if (network_has(&b->configured[i], address))
+        if (proxy_is_trusted(b->configured[i].networks, b->configured[i].n, address))
             return BALANCER_CONFIGURED;
     if (network_parse(slice_str(address), &parsed) != 0)
         return BALANCER_NONE;

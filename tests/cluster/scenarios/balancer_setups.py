@@ -110,6 +110,8 @@ def on_nodes(t):
         reload_keeps_failover(lan, lan.three_nodes(), lambda m: m.write(LOCAL, "defaults\n timeout client 36m\n"))
         first = until(lan.holder, "not exactly one machine has the address")
         until(lambda: "keepalived MASTER" in state(first), lambda: f"the holder's state: {state(first)}")
+        forge = f"curl -sk --noproxy '*' -m 10 --haproxy-protocol -o /dev/null -w '%{{http_code}}' http://{first.address}/ || true"
+        check(sh(forge) == "000" and all(m.must(forge) != "000" for m in lan.machines), "not just the members may send a PROXY header")
         main_loop = first.must("systemctl show -P MainPID merlion-balancer").strip()
         first.must(f"kill -STOP {main_loop}")  # as if it were waiting for maild
         first.must("touch /run/merlion/drill-crash")

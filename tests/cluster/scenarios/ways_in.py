@@ -37,10 +37,10 @@ def commands(plant, repair, text, **more):
     return Fault(lambda m: m.must(plant), lambda m: m.must(repair), text, **more)
 
 
-def trust(m, networks):
-    for node in m.lan.machines:
+def trust(nodes, networks):
+    for node in nodes:
         node.must(f"sed -i 's|^proxy_trusted = .*|proxy_trusted = {networks}|' /etc/merlion/maild.conf")
-    for node in m.lan.machines:
+    for node in nodes:
         node.must("systemctl restart maild")
         wait_for(lambda: node.ask("status").get("leader"), PATIENCE_S, f"{node.name} does not return", 0.3)
 
@@ -69,8 +69,6 @@ FAULTS = {
     "haproxy-frozen": commands(f"kill -STOP {HAPROXY}", f"kill -CONT {HAPROXY}", "not running"),
     "keepalived-fault": commands("mount --bind /bin/false /usr/bin/curl", "umount /usr/bin/curl", "fault state"),
     "stale-members": Fault(member_forget, lambda m: m.must("umount $(command -v mailctl)"), "checks do not reach", stops_logins=False),
-    "trust": Fault(lambda m: trust(m, " ".join(node.address for node in m.lan.machines if node is not m)),
-                   lambda m: trust(m, "192.0.2.128/25"), "does not trust it"),
     "shared-address": Fault(lambda m: m.firewall(f"ip daddr {SHARED} drop", *FIREWALL), service_restart, ""),
 }
 QUICK = {"standby": ["port-4190", "keepalived-fault"], "holder": ["port-993", "ipv6"]}
@@ -290,7 +288,8 @@ def separate_pair(t):
         standby = next(m for m in pair if not m.holds())
         forget = f"sed -i '/server mail2 /d' {MADE}/haproxy.cfg; systemctl reload haproxy"
         for plant, text in ((lambda: standby.must(forget), "not reach mail2"),
-                            (lambda: standby.firewall("tcp dport 465 drop"), "port 465"), (standby.power_off, "not running")):
+                            (lambda: standby.firewall("tcp dport 465 drop"), "port 465"),
+                            (lambda: trust([node, other], lan.holder().address), "does not trust it"), (standby.power_off, "not running")):
             plant()
             began = time.monotonic()
             wait_for(lambda: [standby.address in n["text"] and text in n["text"] for n in notices(node)] == [True], PATIENCE_S,
