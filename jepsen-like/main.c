@@ -396,6 +396,7 @@ int main(int argc, char **argv)
                                   .disk_mb = test.disks ? test.o.disk_mb : 0};
     nodes_start(&nodes);
     cluster_make();
+    cluster_setting_set("check.trusted", "10.77.0.0/24"); /* there is no DNS for the checks */
     say("%u nodes serve", layout->nodes);
     workloads_prepare();
     say("workloads are prepared");

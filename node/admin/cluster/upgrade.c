@@ -3,8 +3,12 @@
 #include "node/admin/admin.h"
 #include "node/admin/common/commands.h"
 #include "node/core/cluster/emailid.h"
+#include "node/core/cluster/setting.h"
 #include "node/core/cluster/upgrade.h"
+#include "node/core/settings/settings.h"
+#include "node/transport/inbound/checks/private_clients.h"
 #include "store/command.pb-c.h"
+#include "store/safe_defaults.h"
 
 #include <stdio.h>
 
@@ -89,6 +93,33 @@ static void emailids_keep(struct admin_call *c)
     admin_propose(c, &command, "format", "see: mailctl upgrade");
 }
 
+static void trusted_narrowed(struct admin_call *c)
+{
+    json_decref(c->answer);
+    c->answer = NULL;
+    c->finish = NULL;
+    finalize_again(c);
+}
+
+/* Precedes the activation of format 8: a stored check.trusted loses the former default. False: it does not contain that. */
+static bool trusted_narrow(struct admin_call *c)
+{
+    const char *name = setting_name(SETTING_CHECK_TRUSTED);
+    struct store_view *v = admin_view_if_possible(c);
+    struct slice stored;
+    struct buf narrowed = {};
+    struct setting_command set;
+    const bool changes =
+        v && store_setting_get(v, slice_str(name), &stored) == 0 && trusted_networks_narrow(stored, &narrowed);
+    if (changes) {
+        setting_command(&set, name, buf_slice(&narrowed));
+        c->finish = trusted_narrowed;
+        admin_propose(c, &set.command, "format", "see: mailctl upgrade");
+    }
+    buf_close(&narrowed);
+    return changes;
+}
+
 static bool record_knows(void *arg, const struct store_member *m)
 {
     uint32_t *least = arg;
@@ -126,6 +157,8 @@ static void finalize_decide(struct admin_call *c)
                    u.newest);
     else if (!is_recorded(c, format) && ++c->tries <= TRIES)
         admin_later(c, AGAIN_MS, finalize_again);
+    else if (s->format < STORE_FORMAT_SAFE_DEFAULTS && format >= STORE_FORMAT_SAFE_DEFAULTS && trusted_narrow(c))
+        return;
     else if (s->format < STORE_FORMAT_DURABLE && format >= STORE_FORMAT_DURABLE)
         emailids_keep(c);
     else

@@ -1,5 +1,7 @@
 #include "node/core/settings/settings.h"
 
+#include "store/safe_defaults.h"
+
 static const struct {
     const char *name, *default_value;
 } table[SETTING_COUNT] = {
@@ -44,7 +46,11 @@ uint64_t setting_default_number(enum setting_id id)
 struct slice setting_value(struct store_view *v, enum setting_id id)
 {
     struct slice value;
-    return store_setting_get(v, slice_str(table[id].name), &value) == 0 && value.n ? value : setting_default(id);
+    if (store_setting_get(v, slice_str(table[id].name), &value) == 0 && value.n)
+        return value;
+    if (id == SETTING_CHECK_TRUSTED && store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS)
+        return SLICE_LITERAL("private");
+    return setting_default(id);
 }
 
 bool setting_equals(struct store_view *v, enum setting_id id, const char *word)

@@ -457,6 +457,11 @@ struct files_reader *trace_audit_read(const struct trace *t)
     return files_read(t->folder, trace_stream_names[TRACE_ADMIN]);
 }
 
+struct files_reader *trace_mail_read(const struct trace *t)
+{
+    return files_read(t->folder, trace_stream_names[TRACE_MAIL]);
+}
+
 /* ---- searching ---- */
 
 static void search_work(struct compute_job *job)

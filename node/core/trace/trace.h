@@ -55,6 +55,8 @@ bool trace_commit_offline(const char *data_dir, uint64_t bytes, struct note *n);
 /* A number that changes after audit notes have reached their files, and a reader of those (files.h). Any thread. */
 uint64_t trace_audit_written(const struct trace *t);
 struct files_reader *trace_audit_read(const struct trace *t);
+/* A reader of the notes about mail that has come in. Any thread. */
+struct files_reader *trace_mail_read(const struct trace *t);
 
 /* Looks for something in this node's notes, those of a moment ago too. */
 struct trace_search {

@@ -16,6 +16,7 @@
 #include "node/core/sandbox/sandbox.h"
 #include "node/core/settings/settings.h"
 #include "node/transport/inbound/checks/checks.h"
+#include "node/transport/inbound/checks/private_clients.h"
 #include "node/transport/outbound/queue/queue.h"
 #include "replication/health.h"
 
@@ -89,6 +90,7 @@ static void filter_notices_poll(struct readiness *r)
     json_t *before = r->filter_notices;
     r->filter_notices_due_ms = clock_steady_ms() + FILTER_NOTICES_MS;
     r->filter_notices = checks_filter_tests_update(r->host.services->checks);
+    private_clients_report(r->host.services, r->filter_notices);
     if (r->host.services->queue)
         queue_notices(r->host.services->queue, r->filter_notices);
     const char *gap = r->host.config->attachment_text ? sandbox_gap(r->host.config->data) : NULL;

@@ -94,6 +94,7 @@ def one(t, nodes, user, mb):
 def run(t):
     people, mb, large_mb = (3, 25, 200) if t.quick else (20, 25, 1023)
     cluster = t.cluster(settings=["limits.message_size_mb=1024"])
+    cluster.nodes[0].ctl("settings", "add", "check.trusted", "127.0.1.0/24")  # the senders
     alone, *users = cluster.add_users(1 + people)
     large = one(t, cluster.nodes, alone, large_mb)
     sending, opening = many(t, cluster.nodes, users, mb)

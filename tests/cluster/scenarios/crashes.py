@@ -250,7 +250,7 @@ def checked(w):
         row = w.crash(lambda n: deliver(n, w.users[6], mail, sender))
         check((row["sender"], row["blocks"]) == (sender, ["request"]), row)
         check(deliver(w.other, w.users[6], mail, sender) == 451, "the retry")
-    w.other.ctl("settings", "set", "check.trusted", "private")
+    w.other.ctl("settings", "set", "check.trusted", "")
     w.revive()
     w.other.ctl("crash", "clear", "all")
 

@@ -27,6 +27,7 @@ class Firm:
         t.cleanups.append(self.gate.set)
         node.ctl("domain", "add", domain)
         node.ctl("domain", "old-server", domain, f"{OLD_SERVER}:{self.old.port}")
+        node.ctl("settings", "add", "check.trusted", OLD_SERVER)
         for user in self.users:
             provider.populate(user, MESSAGES)
 

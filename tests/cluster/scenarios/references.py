@@ -233,7 +233,7 @@ def entries(nodes):
     equal(sorted(ask(node, "domain", "spoofing", "example.sg", "--remove-except", senders[0])["except"]), senders[1:])
 
     equal(ask(node, "settings", "add", "relay.senders", "far.example")["entries"], ["local", "far.example"])
-    node.ctl("settings", "remove", "check.trusted", "private")
+    node.ctl("settings", "remove", "check.trusted", "127.0.0.1", "::1")
     equal(ask(node, "settings", "get", "check.trusted")["value"], "none")
     node.ctl("settings", "add", "queue.routes", "a.example", "host=relay.example:587", "user=me", "password=first-secret")
     routes = ask(node, "settings", "add", "queue.routes", "b.example", "host=relay.example:25")["entries"]

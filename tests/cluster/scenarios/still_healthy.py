@@ -29,7 +29,8 @@ from support.variations import SAMPLE, certificate_make, variations
 
 CLUSTERS, BASE_PORT = 4, 22000  # side by side, each in its own network namespace
 UNUSED_LISTENERS = ("imap", "pop3", "submission", "lmtp", "web", "webplain", "webmail")
-SETTINGS = {"clients.server": "mail.example", "probe.via": "127.0.0.1", "probe.interval_s": "1", "probe": "yes"}
+SETTINGS = {"clients.server": "mail.example", "probe.via": "127.0.0.1", "probe.interval_s": "1", "probe": "yes",
+            "check.trusted": "127.0.0.0/8"}
 HOLD_S = 3  # longer than two failures of the probe, or of a self-test
 PATIENCE_S, LONG_PATIENCE_S = 8, 45  # until the cluster must be well: at first, and before a case fails
 # Each service's client has its own address: a node may accept a connection before it sees that the previous one has closed.

@@ -69,7 +69,7 @@ def filter_down(t, node, user, spam_filter):
     with counted(node, {"smtp failed": 8}):
         check(not any(receives(node, user) for _ in range(8)), "mail is accepted without the filter")
     wait_for(lambda: "for smtp" in dict(problems(node)).get("probe-failing", ""), 60, "the probe does not notice that mail is deferred")
-    node.ctl("settings", "set", "check.trusted", "private")  # the default, which covers the probe but not other servers
+    node.ctl("settings", "set", "check.trusted", "")  # the default, which covers the probe but not other servers
     check(node.ctl("probe", ok=False).returncode == 1, "the probe passes because its own address is trusted")
     node.ctl("settings", "set", "check.trusted", "none")
     node.ctl("settings", "set", "check.mail", "no")

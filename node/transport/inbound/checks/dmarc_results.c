@@ -1,5 +1,6 @@
 #include "node/transport/inbound/checks/internal.h"
 
+#include "node/transport/inbound/checks/private_clients.h"
 #include "node/transport/senders/policy.h"
 #include "protocol/dmarc/aggregate.h"
 #include "protocol/report/mail.h"
@@ -70,6 +71,8 @@ static void disposition_set(const struct run *r, enum check_verdict applied, str
 
 void dmarc_result_count(const struct run *r, enum check_verdict applied)
 {
+    if (client_is_private(r->check->client)) /* the address would only disclose the internal network */
+        return;
     /* A deferred message is counted when it comes again. */
     if ((r->dmarc != DMARC_PASS && r->dmarc != DMARC_FAIL) || !r->policy->wants_reports ||
         r->check->verdict == CHECK_DEFER || !checks_dmarc_reports_enabled(r->all->services) || is_report(r))

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/inside.h"
 #include "node/core/cluster/names.h"
+#include "node/transport/inbound/checks/private_clients.h"
 
 #include <stdio.h>
 
@@ -38,7 +39,7 @@ bool grey_defers(struct run *r)
     struct services *s = r->all->services;
     uint8_t name[KNOWN_NAME_N];
     int64_t now = clock_steady_ms(), wait = (int64_t)wait_s(s);
-    if (wait == 0)
+    if (wait == 0 || client_is_private(r->check->client))
         return false;
     name_make(r->check, name);
     int64_t age = names_age_s(s->greys, name, now);

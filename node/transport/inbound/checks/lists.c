@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "node/transport/inbound/checks/private_clients.h"
 
 #include <stdio.h>
 
@@ -150,7 +151,8 @@ void lists_begin(struct run *r)
     struct store_view *v;
     struct slice word;
     char reverse[DNS_REVERSE_MAX];
-    if (!dns_reverse(r->check->client, reverse) || store_view_open(r->all->services->store, &v))
+    if (client_is_private(r->check->client) || !dns_reverse(r->check->client, reverse) ||
+        store_view_open(r->all->services->store, &v))
         return;
     struct slice list = setting_value(v, SETTING_CHECK_LISTS);
     if (list.n)

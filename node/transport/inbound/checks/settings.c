@@ -48,6 +48,8 @@ static bool networks_have(struct slice list, const char *client, bool with_priva
     struct network n;
     struct inside_address a;
     bool known = inside_parse(client, &a);
+    if (known && inside_loopback(&a) && strchr(client, ':') && strncmp(client, "::", 2) != 0)
+        known = false; /* 127.0.0.1 inside a 6to4 or NAT64 address is not this machine */
     while (setting_word_next(&list, &word))
         if (slice_eq(word, SLICE_LITERAL("private"))
                 ? with_private && inside_private(client)
@@ -88,7 +90,7 @@ bool checks_wanted(struct services *s, const char *client)
 {
     struct store_view *v;
     if (store_view_open(s->store, &v))
-        return false;
+        return true;
     bool wanted = !setting_equals(v, SETTING_CHECK_MAIL, "no") &&
                   !setting_networks_have(setting_value(v, SETTING_CHECK_TRUSTED), client);
     store_view_close(&v);
@@ -170,7 +172,7 @@ int networks_setting_check(struct store_view *v, const char *name, struct slice 
         if (!slice_eq(word, SLICE_LITERAL("private")) && !slice_eq(word, SLICE_LITERAL("none")) &&
             !network_read(word, &n))
             return err_set(e, ERR_INVALID,
-                           "%s: expected networks such as \"private 192.0.2.0/24\", or none, but got %.*s", name,
+                           "%s: expected networks such as \"127.0.0.1 192.0.2.0/24\", or none, but got %.*s", name,
                            (int)slice_first(word, NETWORK_TEXT_MAX).n, (const char *)word.p);
     return 0;
 }

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "node/core/runtime/client.h"
 #include "node/core/cluster/debts.h"
+#include "node/transport/inbound/checks/private_clients.h"
 
 enum { HOUR_MS = 3600 * 1000, SITE_SHARES = 8 /* of all 65,536 networks of an IPv6 /48 */ };
 
@@ -16,7 +17,7 @@ static const enum setting_id limits[] = {[TRAFFIC_CONNECTION] = SETTING_NETWORK_
 static uint64_t limit_of(struct services *s, const char *client, enum traffic what)
 {
     struct store_view *v;
-    if (store_view_open(s->store, &v))
+    if (client_is_private(client) || store_view_open(s->store, &v))
         return 0;
     uint64_t n = setting_number(v, limits[what], CHECK_TRAFFIC_MAX);
     if (setting_networks_have(setting_value(v, SETTING_CHECK_TRUSTED), client) ||

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/runtime/address.h"
+#include "node/transport/inbound/checks/private_clients.h"
 
 #include <stdio.h>
 
@@ -121,6 +122,11 @@ void step_decide(struct run *r)
 {
     struct check *k = r->check;
     enum check_verdict dmarc = author_verdict(r), filter = companion_verdict(r);
+    if (client_is_private(k->client)) { /* SPF may have failed only because it is a gateway */
+        private_client_note(k->client);
+        dmarc = dmarc > CHECK_JUNK ? CHECK_JUNK : dmarc;
+        r->spoofing = r->spoofing == CHECK_REFUSE ? CHECK_JUNK : r->spoofing;
+    }
     enum check_verdict author = r->spoofing > dmarc ? r->spoofing : dmarc;
     const struct listing *listed = lists_strictest(r);
     k->verdict = author > filter ? author : filter;
