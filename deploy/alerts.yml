@@ -359,7 +359,7 @@ groups:
           summary: "The OpenID provider of {{ $value }} domains is failing"
           description: "Token logins may get temporary errors. Passwords and mail delivery are not affected. mailctl oidc test DOMAIN shows the failing step. See guide/single-sign-on.md."
       - alert: MerlionPasswordsGuessed
-        expr: sum by (job) (rate(merlion_logins_failed_total{reason=~"no such user|wrong password|too many tries|app password required|network not allowed"}[10m])) > 1
+        expr: sum by (job) (rate(merlion_logins_failed_total{reason=~"no such user|wrong password|too many tries|network not allowed"}[10m])) > 1
         for: 30m
         labels: { severity: ticket }
         annotations:

@@ -1,9 +1,9 @@
 // App passwords: one for each device, revocable separately.
 
-import { call, reword } from "../lib/api.js";
-import { badge, button, card, copyable, empty, loaded, page, table, toast } from "../lib/components.js";
-import { confirmAction, formDialog, inform } from "../lib/dialogs.js";
-import { h } from "../lib/dom.js";
+import { call } from "../lib/api.js";
+import { createAppPassword } from "../lib/app_password.js";
+import { badge, button, card, empty, loaded, page, table, toast } from "../lib/components.js";
+import { confirmAction } from "../lib/dialogs.js";
 import { time } from "../lib/format.js";
 import { t } from "../lib/i18n.js";
 import { me, protocolName } from "./common.js";
@@ -14,29 +14,6 @@ import { me, protocolName } from "./common.js";
  */
 function accessText(protocols) {
   return protocols.includes("imap") && protocols.includes("submission") ? t("Reading and sending mail") : protocols.map(protocolName).join(", ");
-}
-
-/** @param {() => Promise<void>} reload */
-async function create(reload) {
-  /** @type {Api.Result<"user app-password add"> | undefined} */
-  const created = await formDialog({
-    title: t("New app password"),
-    fields: [
-      { name: "name", label: t("Device or app"), required: true, placeholder: t("Such as: Work phone") },
-      { name: "protocol", label: t("Allow"), type: "select",
-        options: [["", t("Reading and sending mail")], ["submission", t("Only sending, as for a scanner")], ["imap", t("Only reading (IMAP)")]] },
-      { name: "networks", label: t("Only from these networks"), help: t("IP addresses or networks, separated by commas. Leave it empty for a device that travels.") },
-      { name: "expires", label: t("Expires"), type: "select", options: [["", t("Never")], ["7d", t("In a week")], ["90d", t("In 90 days")], ["365d", t("In a year")]] },
-    ],
-    submit: t("Create"),
-    onSubmit: ({ name, protocol, networks, expires }) => call("user app-password add", { address: me(), name, protocols: protocol && [protocol], networks: networks && [networks], expires })
-      .catch(reword({ exists: t("You already have an app password with this name. Choose another name.") })),
-  });
-  if (!created)
-    return;
-  await Promise.all([reload(), inform(t("App password for {name}", { name: created.name }),
-    h("p", {}, t("Enter it in the app instead of your own password, with the user name {address}. You cannot see it again.", { address: me() })),
-    copyable(created.password, t("app password")))]);
 }
 
 /**
@@ -70,7 +47,7 @@ export const appPasswordsScreen = {
     return page({
       title: t("App passwords"),
       description: t("Give each phone or mail app a password of its own. If you lose a device, remove only its password."),
-      actions: button(t("New app password"), () => create(list.reload), { kind: "primary" }),
+      actions: button(t("New app password"), () => createAppPassword(list.reload), { kind: "primary" }),
     }, card({}, list));
   },
 };

@@ -4,7 +4,7 @@ import { call, session } from "../lib/api.js";
 import { badge, card, columns, empty, loaded, meter, notice, page, stack } from "../lib/components.js";
 import { h } from "../lib/dom.js";
 import { bytes } from "../lib/format.js";
-import { t } from "../lib/i18n.js";
+import { t, tNodes } from "../lib/i18n.js";
 import { folderName, link, me } from "./common.js";
 
 const FOLDERS_SHOWN = 8;
@@ -69,6 +69,8 @@ export const overviewScreen = {
     const [user, { mailboxes }] = await Promise.all([call("user show", { address: me() }), call("mailbox list", { user: me() })]);
     return stack(
       user.state === "no-sending" && notice("danger", t("Your account cannot send mail at the moment. Contact your administrator.")),
+      user.login_problems.some(problem => problem.code === "app-password-required") && notice("warning",
+        tNodes("Mail apps do not accept your own password. Create an {password} first.", { password: link(t("app password"), "app-passwords") })),
       storage(user),
       columns(largestFolders(mailboxes), settings(user)));
   })),

@@ -41,7 +41,7 @@ async function turnOff(reload) {
 export const twoStepScreen = {
   id: "two-step",
   title: t("Two-step verification"),
-  render: () => page({ title: t("Two-step verification"), description: t("Protect these pages with a code from your phone, in addition to your password.") },
+  render: () => page({ title: t("Two-step verification"), description: t("Protect your account with a code from your phone, in addition to your password.") },
     loaded(async reload => {
       const state = await call("user totp show", { address: me() });
       session().totp = state.enabled;
@@ -60,6 +60,6 @@ export const twoStepScreen = {
           !state.required && button(t("Turn off"), () => turnOff(reload), { kind: "danger" })),
         state.required && h("p", { class: "muted" }, t("Your organization requires it, so you cannot turn it off.")));
     }),
-    h("p", { class: "muted" }, tNodes("Mail apps never ask for a code. To keep your password off your devices, give each one an {password}.",
+    h("p", { class: "muted" }, tNodes("Mail apps cannot ask for a code. With two-step verification, each one needs an {password} instead of your own.",
       { password: link(t("app password"), "app-passwords") }))),
 };

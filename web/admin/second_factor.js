@@ -19,12 +19,12 @@ async function change(scope, reload) {
   const { roles } = await call("user totp policy show", { scope });
   await edit({
     title: "Require two-step verification",
-    description: ["These users must set it up at their next sign-in, which may include you. Their mail clients are disconnected, and then need app passwords or single sign-on.",
+    description: ["Every role needs it in any case. If all users do, they must set it up at their next sign-in. Their mail clients are disconnected, and then need app passwords or single sign-on.",
       scope !== "cluster" && " What the cluster requires applies in addition."],
-    fields: Object.entries(CHOICES).map(([name, label]) => ({ name, label, type: "checkbox", value: roles.includes(name) })),
+    fields: [{ name: "all", label: CHOICES.all, type: "checkbox", value: roles.includes("all") }],
     submit: "Save",
-    onSubmit(values) {
-      const chosen = Object.keys(CHOICES).filter(name => values[name]);
+    onSubmit({ all }) {
+      const chosen = all ? ["all"] : roles.filter(name => name !== "all"); // single roles count until the upgrade is finalized
       return call("user totp policy", { scope, roles: chosen.length ? chosen : ["none"] });
     },
     done: "Saved the requirement.",

@@ -512,7 +512,10 @@ const ACCOUNT = {
   "Set up two-step verification": "设置两步验证",
   "Your organization requires a code from your phone when {address} signs in.": "你的组织要求 {address} 在登录时输入手机上的验证码。",
   "You need an authenticator app, such as Google Authenticator, Microsoft Authenticator or a password manager.": "你需要一个身份验证器应用，例如 Google Authenticator、Microsoft Authenticator 或密码管理器。",
-  "Mail apps do not accept your own password. Give each one an app password afterwards.": "邮件应用不能使用你的账户密码。请随后为每个应用创建应用密码。",
+  "Once this is on, mail and calendar apps no longer accept your own password. You then give each device an app password.": "开启后，邮件和日历应用将不能再使用你的账户密码。届时请为每台设备创建应用密码。",
+  "Connect your devices": "连接你的设备",
+  "Create an app password for each phone, computer or scanner that uses your mail or calendar. Webmail does not need one.": "请为每台使用你的邮件或日历的手机、电脑或扫描仪创建应用密码。网页邮箱不需要应用密码。",
+  "You can also do this later, under App passwords in your account settings.": "也可以稍后在账户设置的“应用密码”中创建。",
   "Set up": "设置",
   "Sign out": "退出登录",
   "The two entries differ.": "两次输入不一致。",
@@ -860,7 +863,7 @@ const ACCOUNT = {
   "Turn off two-step verification?": "要关闭两步验证吗？",
   "Your password alone will be enough to sign in. The entry in your authenticator app and your recovery codes will stop working.": "之后仅凭密码即可登录。身份验证器应用中的条目和恢复码将失效。",
   "Two-step verification is off.": "两步验证已关闭。",
-  "Protect these pages with a code from your phone, in addition to your password.": "除密码外，再用手机上的验证码保护网页登录。",
+  "Protect your account with a code from your phone, in addition to your password.": "除密码外，再用手机上的验证码保护你的账户。",
   "Two-step verification is off": "两步验证已关闭",
   "Two-step verification is on": "两步验证已开启",
   "You are running out of recovery codes. Create new ones.": "恢复码即将用完，请生成新的恢复码。",
@@ -869,7 +872,7 @@ const ACCOUNT = {
   "Move to a new phone": "迁移到新手机",
   "New recovery codes": "生成新恢复码",
   "Your organization requires it, so you cannot turn it off.": "你的组织要求开启，因此无法关闭。",
-  "Mail apps never ask for a code. To keep your password off your devices, give each one an {password}.": "邮件应用不会要求验证码。为避免在设备上保存账户密码，请为每台设备创建{password}。",
+  "Mail apps cannot ask for a code. With two-step verification, each one needs an {password} instead of your own.": "邮件应用无法要求验证码。开启两步验证后，每个应用都需要使用{password}，而不是账户密码。",
 };
 
 const CONTACTS = {

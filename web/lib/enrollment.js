@@ -1,8 +1,9 @@
 // Setting up the user's own authenticator app: in self-service, and after a login that requires one.
 
-import { call, reword, session } from "./api.js";
-import { button, copyable, row } from "./components.js";
-import { formDialog, inform } from "./dialogs.js";
+import { call, request, reword, session, setSession } from "./api.js";
+import { createAppPassword } from "./app_password.js";
+import { button, copyable, notice, row } from "./components.js";
+import { dialog, formDialog, inform } from "./dialogs.js";
 import { h, svg } from "./dom.js";
 import { t, tNodes } from "./i18n.js";
 
@@ -34,14 +35,25 @@ export function showRecoveryCodes(result) {
     h("p", {}, h("a", { href: file, download: "recovery-codes.txt" }, t("Download as a file"))));
 }
 
+/** @returns {Promise<void>} */
+function connectDevices() {
+  return dialog(t("Connect your devices"), close => [
+    h("p", {}, t("Create an app password for each phone, computer or scanner that uses your mail or calendar. Webmail does not need one.")),
+    h("p", { class: "muted" }, t("You can also do this later, under App passwords in your account settings.")),
+    row(button(t("New app password"), () => createAppPassword(), { kind: "primary" }), button(t("Done"), close)),
+  ]);
+}
+
 /** @param {() => Promise<void>} then runs unless the user cancels */
 export async function enroll(then) {
+  const isFirst = !session().totp;
   const { secret, uri, qr } = await call("user totp enroll", { address: session().address });
   const wrong = t("That code is not right. Enter the six digits that the app shows now, and check your phone's clock.");
   /** @type {Api.Result<"user totp confirm"> | undefined} */
   const result = await formDialog({
     title: t("Set up your authenticator app"),
     description: [
+      isFirst && notice("warning", t("Once this is on, mail and calendar apps no longer accept your own password. You then give each device an app password.")),
       h("p", {}, t("Scan this code with an authenticator app on your phone.")),
       qr && qrCode(qr),
       h("p", { class: "help" }, tNodes("Cannot scan it? {open}, or enter this key in it:", { open: h("a", { href: uri }, t("Open the app on this device")) })),
@@ -55,6 +67,10 @@ export async function enroll(then) {
     return;
   session().totp = true;
   await showRecoveryCodes(result);
+  if (isFirst) {
+    setSession(await request({ method: "GET", path: "/session" })); // a login that had to enroll gains its operations
+    await connectDevices();
+  }
   await then();
 }
 
@@ -68,6 +84,6 @@ export function enrollmentPage(onEnrolled, signOut) {
     h("h1", {}, t("Set up two-step verification")),
     h("p", {}, t("Your organization requires a code from your phone when {address} signs in.", { address: session().address })),
     h("p", {}, t("You need an authenticator app, such as Google Authenticator, Microsoft Authenticator or a password manager.")),
-    h("p", { class: "muted" }, t("Mail apps do not accept your own password. Give each one an app password afterwards.")),
+    h("p", { class: "muted" }, t("Once this is on, mail and calendar apps no longer accept your own password. You then give each device an app password.")),
     row(button(t("Set up"), () => enroll(onEnrolled), { kind: "primary" }), button(t("Sign out"), signOut))));
 }

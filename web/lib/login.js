@@ -118,7 +118,7 @@ export function loginPage(title, message, onSignedIn) {
 const LINK_TEXTS = {
   invite: ["Welcome", "Choose a password for"],
   reset: ["Reset your password", "Choose a new password for"],
-  administrator: ["Set up the administrator", "Enter the administrator's email address. A new address is created with this password; an existing one needs its current password. If administrators need a second factor, as in a new cluster, mail clients then need an app password."],
+  administrator: ["Set up the administrator", "Enter the administrator's email address. A new address is created with this password; an existing one needs its current password. Next, you set up an authenticator app."],
 };
 
 /**

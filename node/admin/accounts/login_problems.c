@@ -10,10 +10,13 @@
 #include "node/identity/auth/network_refusal.h"
 #include "node/identity/auth/networks.h"
 #include "node/identity/auth/protocols.h"
+#include "node/identity/auth/second_factor.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/auth/totp_state.h"
 
 #include <time.h>
+
+enum { TIME_TEXT_SIZE = 32 };
 
 struct subject {
     struct store_view *v;
@@ -50,6 +53,36 @@ static void account_check(const struct subject *s)
                     "domain resume");
 }
 
+static const char *time_format(uint64_t ms, char out[static TIME_TEXT_SIZE])
+{
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm tm;
+    return strftime(out, TIME_TEXT_SIZE, "%Y-%m-%d %H:%M UTC", gmtime_r(&seconds, &tm)) ? out : "";
+}
+
+/* For a user who needs app passwords. The last refusal is shown for a day. */
+static void app_password_check(const struct subject *s, bool has_any)
+{
+    enum { SHOWN_MS = 24 * 3600 * 1000 };
+    struct network_refusal r;
+    char when[TIME_TEXT_SIZE];
+    char text[512];
+    const char *why = second_factor_enrolled(s->v, s->a->id) ? "with a second factor, they need an app password"
+                                                             : "an app password is required";
+    if (!has_any) {
+        (void)snprintf(text, sizeof text, "Mail clients cannot log in with the password: %s, and the user has none.",
+                       why);
+        problem_add(s, "app-password-required", text, "user app-password add");
+    } else if (password_refusal_get(s->v, s->a->id, &r) && s->now_ms - (int64_t)r.time_ms < SHOWN_MS) {
+        (void)snprintf(
+            text, sizeof text,
+            "Mail clients cannot log in with the password: %s. A client (%s) at %s tried the right password at %s. "
+            "If this was not the user, the password is stolen.",
+            why, r.scope, r.client, time_format(r.time_ms, when));
+        problem_add(s, "app-password-required", text, "user app-password add");
+    }
+}
+
 static void mail_check(const struct subject *s)
 {
     struct app_passwords list;
@@ -63,10 +96,8 @@ static void mail_check(const struct subject *s)
     if (!any_protocol)
         problem_add(s, "protocols-off", "Mail clients cannot log in: all mail protocols are turned off.",
                     "user protocols");
-    if (!any_app_password && app_password_policy_of_user(s->v, s->a).required)
-        problem_add(s, "app-password-required",
-                    "Mail clients cannot log in with the password: an app password is required, and the user has none.",
-                    "user app-password add");
+    if (app_password_policy_of_user(s->v, s->a).required)
+        app_password_check(s, any_app_password);
 }
 
 static void directory_check(const struct subject *s)
@@ -110,13 +141,11 @@ static void network_check(const struct subject *s)
     const bool by_account = !account_allows_client(s->v, s->a, r.scope, slice_str(r.client));
     if (!by_account && (!p || app_password_allows_client(p, slice_str(r.client))))
         return;
-    const time_t seconds = (time_t)(r.time_ms / 1000);
-    struct tm tm;
-    char when[32] = "";
-    (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", gmtime_r(&seconds, &tm));
+    char when[TIME_TEXT_SIZE];
     (void)snprintf(text, sizeof text,
                    "A login (%s) from %s was refused at %s: that network is not allowed for the %s%s. %s", r.scope,
-                   r.client, when, by_account ? "user" : "app password ", by_account ? "" : p->name,
+                   r.client, time_format(r.time_ms, when), by_account ? "user" : "app password ",
+                   by_account ? "" : p->name,
                    r.verified ? "The password or token was right: if this was not the user, it is stolen."
                               : "The password was not checked.");
     problem_add(s, "network-refused", text, by_account ? "user networks" : "user app-password list");

@@ -93,7 +93,8 @@ static bool code_verify(struct session_flow *f)
 static bool password_alone_suffices(const struct session_flow *f, struct store_view *v)
 {
     struct store_account a;
-    return f->may_enroll || (store_account_get(v, f->check.account, &a) == 0 && !second_factor_required(v, &a));
+    return f->may_enroll || (store_account_get(v, f->check.account, &a) == 0 &&
+                             !second_factor_required_of_login(v, &a, &f->write.login));
 }
 
 static bool code_check(struct session_flow *f)

@@ -335,7 +335,7 @@ ADMIN_OPERATION(user_app_password_policy, 530, user_app_password_policy,
     .about = "With `required`, IMAP, POP3, JMAP, DAV, submission and ManageSieve reject the user's own password, local or in a "
              "directory, and sessions that logged in with it are closed on all nodes.\n\n"
              "A user's setting overrides the domain's, and that the cluster's; `default` removes a setting. Without a "
-             "policy, the command shows the one in effect. A user who needs a second factor (`mailctl user totp policy`) "
+             "policy, the command shows the one in effect. A user who has a second factor, or needs one by `mailctl user totp policy`, "
              "always needs app passwords: SET BY is then `second-factor`.",
     APP_PASSWORD_MANUAL,
     .examples = "mailctl user app-password policy example.org required\n"

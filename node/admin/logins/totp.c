@@ -61,6 +61,11 @@ static void recovery_codes_add(const struct totp_request *r, json_t *data)
     json_object_set_new(data, "recovery_codes", rows);
 }
 
+static void app_password_advise(const struct totp_call *t, json_t *data)
+{
+    admin_note(data, json_sprintf("To create one: mailctl user app-password add %s DEVICE", t->user.name));
+}
+
 static json_t *answer_of(const struct totp_call *t)
 {
     const struct totp_request *r = &t->request;
@@ -73,8 +78,16 @@ static json_t *answer_of(const struct totp_call *t)
         break;
     case TOTP_ENROLL:
         secret_add(t, data);
+        admin_note(data, json_string("Once the second factor is confirmed, the password no longer works in mail "
+                                     "clients. Each device then needs an app password."));
+        app_password_advise(t, data);
         break;
     case TOTP_CONFIRM:
+        recovery_codes_add(r, data);
+        admin_note(data,
+                   json_string("Each of the user's mail clients needs an app password in place of the password."));
+        app_password_advise(t, data);
+        break;
     case TOTP_RENEW_RECOVERY:
         recovery_codes_add(r, data);
         break;
@@ -182,8 +195,8 @@ ADMIN_OPERATION(user_totp_enroll, 570, request_start,
     .about = "Generates a secret for an authenticator app, and shows it once: as text, as an `otpauth://` URI, and on a "
              "terminal as a QR code (JSON: `qr`, rows of `0` and `1`). It takes effect after `mailctl user totp confirm`. Until then, a second factor that the user "
              "already has stays in effect.\n\n"
-             "Web logins and `mailctl user totp verify` check the second factor. IMAP, POP3, submission, "
-             "ManageSieve, JMAP and DAV never ask for a code.",
+             "Web logins then ask for a code. IMAP, POP3, submission, ManageSieve, JMAP and DAV cannot, so they stop "
+             "accepting the password: give each device an app password with `mailctl user app-password add`.",
     .manual = "guide/web-logins.md",
     .examples = "mailctl user totp enroll ann@example.org\n",
     .args = {ADDRESS_ARG},
@@ -200,7 +213,9 @@ ADMIN_OPERATION(user_totp_confirm, 580, request_start,
     .zones = ZONE_NEED_ONE,
     .summary = "Finish the enrollment with a code, and show the recovery codes",
     .about = "Puts the secret from `mailctl user totp enroll` into effect, and shows ten recovery codes once. Each "
-             "can be used once instead of a code. An earlier secret and its recovery codes stop working.",
+             "can be used once instead of a code. An earlier secret and its recovery codes stop working.\n\n"
+             "Sessions that logged in with the password alone are closed on all nodes. App passwords and OAuth tokens "
+             "keep working.",
     .manual = "guide/web-logins.md",
     .examples = "mailctl user totp confirm ann@example.org 492039\n",
     .args = {ADDRESS_ARG,
@@ -240,7 +255,7 @@ ADMIN_OPERATION(user_totp_show, 600, request_start,
     .looks = true,
     .summary = "Show the state of a user's second factor",
     .about = "  ENABLED      a confirmed secret is in effect\n"
-             "  REQUIRED     by `mailctl user totp policy`\n"
+             "  REQUIRED     by the user's role, or by `mailctl user totp policy`\n"
              "  PENDING      an enrollment waits for `mailctl user totp confirm`\n"
              "  WRONG CODES  since the last accepted one\n"
              "  WAIT         until the next code is checked\n\n"
@@ -285,8 +300,8 @@ ADMIN_OPERATION(user_totp_remove, 620, request_start,
     .summary = "Remove a user's second factor",
     .about = "Deletes the secret, the recovery codes, an unconfirmed enrollment and the count of wrong codes. It "
              "succeeds also if the user has none of these.\n\n"
-             "Where a second factor is required, users cannot remove their own, and set up a new one at their next "
-             "web login.",
+             "The password then works in mail clients again, unless a policy requires app passwords. Where a role or a "
+             "policy requires a second factor, users cannot remove their own, and must set up a new one.",
     .manual = "guide/web-logins.md",
     .examples = "mailctl user totp remove ann@example.org\n",
     .args = {ADDRESS_ARG},

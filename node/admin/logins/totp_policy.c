@@ -5,11 +5,11 @@
 #include "node/admin/logins/session.h"
 #include "store/command.pb-c.h"
 
-#define EXPECTED "all, none, or any of administrator, domain-administrator, helpdesk and auditor"
+#define EXPECTED "all or none"
 
 /* ---- JSON forms ---- */
 
-/* False: a name is unknown, or "none" is not alone. */
+/* False: a name is unknown, or "none" is not alone. Exports of earlier formats name single roles (second_factor.h). */
 static bool roles_read(const json_t *names, unsigned *roles_r)
 {
     *roles_r = 0;
@@ -52,9 +52,10 @@ static void policy_show(struct admin_call *c, json_t *data)
         return;
     if (admin_scope_parse(v, arg(c, "scope"), SCOPE_CLUSTER | SCOPE_DOMAIN, &scope, &e) == 0) {
         unsigned own = second_factor_roles_of(v, scope.owner);
-        json_object_update_new(data,
-                               json_pack("{s:s, s:o, s:o}", "scope", scope.name, "roles", roles_write(own), "effective",
-                                         roles_write(own | second_factor_roles_of(v, owner_cluster()))));
+        json_object_update_new(
+            data,
+            json_pack("{s:s, s:o, s:o}", "scope", scope.name, "roles", roles_write(own), "effective",
+                      roles_write(own | second_factor_roles_of(v, owner_cluster()) | second_factor_roles_always(v))));
     }
 }
 
@@ -101,21 +102,20 @@ ADMIN_OPERATION(user_totp_policy, 625, user_totp_policy,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(second_factor_policy),
     .looks_without_options = true,
-    .summary = "Require a second factor of some roles, or of all users",
-    .about = "The roles replace those that the scope required before; without any, the command shows them. A user needs a "
-             "second factor if the cluster or the user's own domain requires it.\n\n"
-             "Such a user's web logins with a password can do nothing but set one up. Mail protocols accept only app "
+    .summary = "Require a second factor of all users",
+    .about = "Every role except `user` always needs a second factor. With `all`, so does every user of the cluster or the "
+             "domain; a domain cannot lift the cluster's requirement. Without a value, the command shows the requirement.\n\n"
+             "Under `all`, a user's web logins with a password can do nothing but set one up. Mail protocols accept only app "
              "passwords and tokens from them, and their sessions that logged in with the password are closed on all "
              "nodes. Single sign-on and API tokens are not affected.\n\n"
              "`mailctl user list --totp missing` lists who has yet to enroll.",
     .manual = "guide/web-logins.md",
-    .examples = "mailctl user totp policy cluster administrator domain-administrator\n"
-                "mailctl user totp policy example.org all\n"
+    .examples = "mailctl user totp policy example.org all\n"
                 "mailctl user totp policy example.org none\n"
                 "mailctl user totp policy example.org\n",
     .args = {{"scope", ADMIN_STRING, REQUIRED, .idn = true, .help = "a domain or `cluster`"},
              {"roles", ADMIN_LIST, .positional = true,
-              .help = "`all` users, `none`, or any of the roles administrator, domain-administrator, helpdesk and auditor"}},
+              .help = "`all` users, or `none` except those with a role"}},
     .columns = {{"scope", "FOR", ADMIN_TEXT}, {"roles", "SET HERE", ADMIN_JOINED}, {"effective", "REQUIRED OF", ADMIN_JOINED}},
     .route = {"PATCH", "/totp-policies/{scope}", "{scope, roles:[string], effective:[string], unreached?:[string]}"},
     .access = {.lookers = STAFF, .flags = RULE_SENSITIVE, ARGS(ARG("scope", OWNER))})

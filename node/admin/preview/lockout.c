@@ -172,8 +172,8 @@ static void app_password_policy_visit(struct preview *p, const struct store_acco
 static void second_factor_visit(struct preview *p, const struct store_account *a, const void *arg)
 {
     const struct attribute_edit *edit = arg;
-    if (!(second_factor_roles_parse(edit->value) & 1U << account_role(p->view, a->id)) ||
-        second_factor_required(p->view, a))
+    if (!(second_factor_roles_parse(p->view, edit->value) & 1U << account_role(p->view, a->id)) ||
+        second_factor_required_by_policy(p->view, a))
         return;
     if (!app_password_policy_of_user(p->view, a).required)
         preview_add(p, &password_refused, a->address, 0, 0);

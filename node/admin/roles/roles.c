@@ -105,7 +105,7 @@ static void role_set(struct admin_call *c, const struct grant *g)
     if (!s.v)
         return;
     s.set = attributes_command(arena, &command);
-    s.set->notify = true; /* the role may require a second factor, which ends mail sessions that used the password */
+    s.set->notify = true; /* the role may require a second factor, which can end sessions */
     int rc = changes_add(c, &s, g, &e);
     if (rc)
         admin_fail(c, rc, "see: mailctl user list, mailctl role list", "%s", e.text);
@@ -117,10 +117,12 @@ static void password_warn(struct admin_call *c, json_t *data)
 {
     struct store_account a;
     struct store_view *v = admin_view_if_possible(c);
-    if (!v || store_account_find(v, json_get_slice(data, "address"), &a) || !second_factor_required(v, &a))
+    if (!v || store_account_find(v, json_get_slice(data, "address"), &a) || !second_factor_required(v, &a) ||
+        second_factor_enrolled(v, a.id))
         return;
-    admin_note(data, json_string("This user needs a second factor, so their password does not work in mail clients "
-                                 "(IMAP, POP3, SMTP). Those need an app password."));
+    admin_note(data,
+               json_string("The role needs a second factor, which the user sets up at the next login to the console. "
+                           "With a second factor, each of the user's mail clients needs an app password."));
     admin_note(data, json_string("To create one: mailctl user app-password add ADDRESS NAME"));
 }
 

@@ -9,6 +9,7 @@ struct attempt {
     struct conn *conn;
     struct backend_auth *op;
     struct backend_auth local;
+    bool needs_app_password; /* a result of `local` */
     struct owner_search search;
     struct task refusal;
     char user[ADDRESS_TEXT_MAX];
@@ -37,11 +38,13 @@ static void retry(struct attempt *a)
 
 /* ---- in this cluster ---- */
 
-static enum tunnel_end end_of(const struct backend_auth *auth)
+static enum tunnel_end end_of(const struct attempt *a)
 {
-    switch (auth->op.status) {
+    switch (a->local.op.status) {
     case ERR_DENIED:
-        return auth->protocol_off ? TUNNEL_PROTOCOL_OFF : TUNNEL_DENIED;
+        if (a->needs_app_password)
+            return TUNNEL_NEEDS_APP_PASSWORD;
+        return a->local.protocol_off ? TUNNEL_PROTOCOL_OFF : TUNNEL_DENIED;
     case ERR_BUSY:
         return TUNNEL_THROTTLED;
     case ERR_STALE:
@@ -70,7 +73,7 @@ static void checked(struct backend_op *op)
     *a->op = a->local;
     a->op->op = outer;
     if (op->status != 0 && c->guest.is_tunneled && c->state == CONN_SESSION)
-        guest_refuse(c, end_of(&a->local));
+        guest_refuse(c, end_of(a));
     if (op->status == ERR_STALE)
         retry(a);
     else
@@ -81,7 +84,7 @@ static void check(struct attempt *a)
 {
     a->local.user = slice_str(a->user);
     a->local.password = buf_len(&a->secret) ? buf_slice(&a->secret) : SLICE_LITERAL("");
-    backend_auth(a->conn->session->backend, &a->local);
+    backend_auth(a->conn->session->backend, &a->local, &a->needs_app_password);
     a->local.user = a->local.password = (struct slice){0};
 }
 
@@ -102,11 +105,9 @@ static void refuse(struct attempt *a, int status)
 
 static void on_ended(void *arg, enum tunnel_end why)
 {
-    static const int statuses[TUNNEL_ENDS] = {[TUNNEL_LOST] = ERR_UNAVAILABLE,
-                                              [TUNNEL_DENIED] = ERR_DENIED,
-                                              [TUNNEL_PROTOCOL_OFF] = ERR_DENIED,
-                                              [TUNNEL_THROTTLED] = ERR_BUSY,
-                                              [TUNNEL_MOVED] = ERR_STALE};
+    static const int statuses[TUNNEL_ENDS] = {
+        [TUNNEL_LOST] = ERR_UNAVAILABLE, [TUNNEL_DENIED] = ERR_DENIED, [TUNNEL_PROTOCOL_OFF] = ERR_DENIED,
+        [TUNNEL_THROTTLED] = ERR_BUSY,   [TUNNEL_MOVED] = ERR_STALE,   [TUNNEL_NEEDS_APP_PASSWORD] = ERR_DENIED};
     struct attempt *a = arg;
     tunnel_close(&a->conn->tunnel);
     if (why == TUNNEL_DENIED || why == TUNNEL_THROTTLED) /* for fail2ban, which must run where the client connects */
@@ -156,7 +157,7 @@ void login_proxy_auth(struct backend *b, struct backend_auth *op)
 {
     const struct session *s = op->op.client->session;
     if (!s || !session_may_tunnel(s) || (!session_is_tunneled(s) && slice_eq(op->user, SLICE_LITERAL(PROBE_ADDRESS)))) {
-        backend_auth(b, op);
+        backend_auth(b, op, NULL);
         return;
     }
     struct conn *c = conn_of(s);

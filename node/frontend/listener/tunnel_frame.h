@@ -20,7 +20,16 @@ enum tunnel_type {
     /* The last frame for this client, and the answer to it. TUNNEL_OPEN may follow. */
     TUNNEL_END,
 };
-enum tunnel_end { TUNNEL_LOST, TUNNEL_DENIED, TUNNEL_PROTOCOL_OFF, TUNNEL_THROTTLED, TUNNEL_MOVED, TUNNEL_ENDS };
+/* A proxy takes a value that it does not know for TUNNEL_LOST. */
+enum tunnel_end {
+    TUNNEL_LOST,
+    TUNNEL_DENIED,
+    TUNNEL_PROTOCOL_OFF,
+    TUNNEL_THROTTLED,
+    TUNNEL_MOVED,
+    TUNNEL_NEEDS_APP_PASSWORD, /* as TUNNEL_DENIED for the client, but not for fail2ban */
+    TUNNEL_ENDS
+};
 
 struct tunnel_header {
     uint8_t bytes[TUNNEL_HEADER_SIZE];

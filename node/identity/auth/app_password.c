@@ -246,7 +246,7 @@ struct app_password_policy app_password_policy_of_domain(struct store_view *v, s
 struct app_password_policy app_password_policy_of_user(struct store_view *v, const struct store_account *a)
 {
     struct app_password_policy policy;
-    if (second_factor_required(v, a))
+    if (second_factor_guards_password(v, a))
         return (struct app_password_policy){true, "second-factor"};
     if (policy_get(v, owner_account(a->id), "user", &policy))
         return policy;

@@ -75,7 +75,7 @@ struct app_password_policy {
     bool required;      /* mail protocols accept only app passwords and tokens */
     const char *set_by; /* "user", "domain", "cluster", "default" or "second-factor" */
 };
-/* The most specific setting applies, unless a second factor is required of the user: mail protocols cannot ask for it. */
+/* The most specific setting applies, unless the user has or needs a second factor: mail protocols cannot ask for it. */
 struct app_password_policy app_password_policy_of_user(struct store_view *v, const struct store_account *a);
 struct app_password_policy app_password_policy_of_domain(struct store_view *v, struct slice domain);
 struct app_password_policy app_password_policy_of_cluster(struct store_view *v);

@@ -122,6 +122,7 @@ void backend_login_lives(struct backend *b, const struct login_proof *p)
 struct session_login {
     struct login_request request;
     struct backend_auth *op;
+    bool *needs_app_password_r;
 };
 
 static void session_login_done(struct login_request *r)
@@ -130,6 +131,8 @@ static void session_login_done(struct login_request *r)
     struct backend_auth *op = login->op;
     op->op.status = r->status;
     op->protocol_off = r->protocol_off;
+    if (login->needs_app_password_r)
+        *login->needs_app_password_r = r->needs_app_password;
     op->account = r->account;
     op->proof = r->proof;
     snprintf(op->address, sizeof op->address, "%.*s", (int)sizeof op->address - 1, r->address);
@@ -137,13 +140,14 @@ static void session_login_done(struct login_request *r)
     op->op.done(&op->op);
 }
 
-void backend_auth(struct backend *b, struct backend_auth *op)
+void backend_auth(struct backend *b, struct backend_auth *op, bool *needs_app_password_r)
 {
     if (probe_login(b, op))
         return;
     struct session_login *login = mem_alloc(sizeof *login);
     const struct session *session = op->op.client->session;
     login->op = op;
+    login->needs_app_password_r = needs_app_password_r;
     login->request = (struct login_request){.services = worker_of(b)->services,
                                             .loop = worker_of(b)->loop,
                                             .done = session_login_done,

@@ -26,8 +26,9 @@ void logins_expiry_watch(const struct services *s, uint32_t expires);
 /* True once when that time has come: call sessions_recheck, which watches the remaining sessions again. */
 bool logins_expiry_due(const struct services *s);
 
-/* backend_auth_ops. On the worker's loop. */
-void backend_auth(struct backend *b, struct backend_auth *op);
+/* backend_auth_ops. On the worker's loop. needs_app_password_r may be NULL. It is a result as in login.h, which the protocols do not
+ * get, because their clients must not learn it. */
+void backend_auth(struct backend *b, struct backend_auth *op, bool *needs_app_password_r);
 void backend_login_lives(struct backend *b, const struct login_proof *p);
 
 #endif

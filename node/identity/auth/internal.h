@@ -20,10 +20,10 @@ enum login_outcome {
     LOGIN_THROTTLED,
     LOGIN_BAD_TOKEN,
     LOGIN_APP_PASSWORD_EXPIRED,
-    LOGIN_APP_PASSWORD_REQUIRED,
     LOGIN_WRONG_CODE,
     LOGIN_WRONG_NETWORK,
     /* "login refused": the credential is right */
+    LOGIN_APP_PASSWORD_REQUIRED,
     LOGIN_PROTOCOL_OFF,
     LOGIN_SUSPENDED,
     /* not the client's fault */
@@ -56,7 +56,6 @@ struct login {
     uint32_t generation; /* of the password history, which is part of a directory password's version */
     struct buf verifier; /* what decides about the secret: the stored hash, or the external service's settings */
     enum login_outcome unusable; /* why nobody may log in; LOGIN_ACCEPTED: the account exists and is active */
-    bool app_password_required;
     bool restarted;
     struct login_proof proof; /* of the secret, the account and the verifier: its name in the caches */
     /* The result, while the answer is delayed: */

@@ -37,7 +37,7 @@ enum {
 /* ---- the answer ---- */
 
 /* deploy/fail2ban/merlion.conf depends on the event "login failed" and on the order of its fields. It must not ban a user whose
- * old device still polls a protocol that is off, or anybody during an outage. */
+ * old device still polls a protocol that is off or lacks an app password, or anybody during an outage. */
 static void login_log(const struct login *l)
 {
     const struct login_request *r = l->request;
@@ -46,7 +46,7 @@ static void login_log(const struct login *l)
         if (l->detail)
             log_event(LOG_INFO, "login deferred", LOG_S("account", l->user), LOG_B("client", r->client),
                       LOG_S("reason", l->detail), LOG_S("session", session));
-    } else if (r->protocol_off) {
+    } else if (r->protocol_off || r->needs_app_password) {
         log_event(LOG_INFO, "login refused", LOG_S("account", l->user), LOG_B("client", r->client),
                   LOG_S("reason", l->detail ? l->detail : reason), LOG_S("session", session));
     } else if (l->detail) {
@@ -77,6 +77,7 @@ static void login_end(struct login *l, int status, enum login_outcome outcome)
     l->outcome = outcome;
     r->status = status;
     r->protocol_off = outcome == LOGIN_PROTOCOL_OFF || outcome == LOGIN_SUSPENDED;
+    r->needs_app_password = outcome == LOGIN_APP_PASSWORD_REQUIRED;
     counter_add(l->services->login_counts->outcomes[outcome], 1);
     if (status)
         login_log(l);
@@ -175,7 +176,7 @@ static void proof_isolate(struct login *l)
     put_le64(l->proof.bytes, get_le64(l->proof.bytes) ^ (checksum64(l->request->client) | 2));
 }
 
-static void network_reject(struct login *l, bool verified)
+static struct network_refusal refusal_make(const struct login *l, bool verified)
 {
     const struct login_request *r = l->request;
     struct network_refusal refusal = {.app_password =
@@ -183,8 +184,14 @@ static void network_reject(struct login *l, bool verified)
                                       .verified = verified};
     (void)snprintf(refusal.scope, sizeof refusal.scope, "%s", network_scope_of(r->protocol));
     (void)snprintf(refusal.client, sizeof refusal.client, "%.*s", (int)r->client.n, (const char *)r->client.p);
+    return refusal;
+}
+
+static void network_reject(struct login *l, bool verified)
+{
+    const struct login_request *r = l->request;
     if (!r->is_read_only && !login_was_rejected(l))
-        network_refusal_record(l->services, login_home(l), r->account, refusal);
+        network_refusal_record(l->services, login_home(l), r->account, refusal_make(l, verified));
     l->detail = verified ? "the credential is right" : NULL;
     login_reject(l, LOGIN_WRONG_NETWORK);
 }
@@ -206,6 +213,8 @@ static enum login_outcome outcome_of(struct login *l, enum admission verdict)
         return LOGIN_PROTOCOL_OFF;
     case DENIED_PROTOCOL_OFF:
         return LOGIN_PROTOCOL_OFF;
+    case DENIED_APP_PASSWORD_REQUIRED:
+        return LOGIN_APP_PASSWORD_REQUIRED;
     case DENIED_EXPIRED:
         return LOGIN_APP_PASSWORD_EXPIRED;
     case DENIED_REVOKED:
@@ -279,6 +288,18 @@ static void login_record(const struct login *l)
         activity_table_use(logins_activity(l->services), r->account, l->credential.version, cluster_now_s(l->services));
 }
 
+/* The client gets the same answer, at the same moment, as for a wrong password. It has not guessed, though: it is usually the
+ * user's own device, which will try again, so the password is cached as right. */
+static void password_alone_refuse(struct login *l)
+{
+    guesses_back(l->services->guesses, &l->guess, clock_steady_ms());
+    if (l->credential.kind == CREDENTIAL_LOCAL_PASSWORD)
+        known_add(l->services->known, &l->proof, clock_steady_ms());
+    if (!l->request->is_read_only)
+        password_refusal_record(l->services, login_home(l), l->request->account, refusal_make(l, true));
+    login_refuse(l, ERR_DENIED, LOGIN_APP_PASSWORD_REQUIRED);
+}
+
 static void login_start(struct login *l);
 
 void login_accept(struct login *l)
@@ -288,6 +309,10 @@ void login_accept(struct login *l)
     enum login_outcome outcome = l->unusable ? l->unusable : login_decide(l);
     if (outcome == LOGIN_WRONG_NETWORK) {
         network_reject(l, true);
+        return;
+    }
+    if (outcome == LOGIN_APP_PASSWORD_REQUIRED) {
+        password_alone_refuse(l);
         return;
     }
     if (outcome == LOGIN_BAD_TOKEN || outcome == LOGIN_APP_PASSWORD_EXPIRED) {
@@ -416,8 +441,8 @@ static bool app_password_check(struct login *l)
     return true;
 }
 
-/* Where app passwords are required, the account's own password is not checked at all: the answer would confirm it to somebody
- * who lacks the second factor. A local password may resemble an app password; a directory password may not. */
+/* The account's own password is checked even where app passwords are required, to tell the user's devices from guesses.
+ * A local password may resemble an app password; a directory password may not. */
 static void password_check(struct login *l)
 {
     bool resembles = app_password_resembles(login_secret(l));
@@ -426,11 +451,7 @@ static void password_check(struct login *l)
     password_proof_make(l);
     if (l->unusable == LOGIN_WRONG_NETWORK)
         proof_isolate(l);
-    if (l->app_password_required && !resembles) {
-        /* Another proof, so that the password is not remembered as wrong once the policy is lifted. */
-        l->proof.bytes[0] ^= 1;
-        login_reject(l, LOGIN_APP_PASSWORD_REQUIRED);
-    } else if (l->app_password_required || l->secret_n == 0) {
+    if (l->secret_n == 0) {
         l->proof.bytes[0] ^= 1;
         login_reject(l, LOGIN_WRONG_PASSWORD);
     } else if (l->credential.kind == CREDENTIAL_LOCAL_PASSWORD) {
@@ -500,7 +521,6 @@ static void account_read(struct login *l, struct store_view *v)
         l->unusable = LOGIN_LOCKED;
     else if (found && !r->bearer && !account_allows_client(v, &a, network_scope_of(r->protocol), r->client))
         l->unusable = LOGIN_WRONG_NETWORK;
-    l->app_password_required = found && r->protocol && app_password_policy_of_user(v, &a).required;
     r->account = found ? a.id : 0;
     if (found) {
         snprintf(r->address, sizeof r->address, "%.*s", (int)a.address.n, (const char *)a.address.p);

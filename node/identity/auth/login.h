@@ -34,6 +34,8 @@ struct login_request {
     int status;
     bool
         protocol_off; /* with ERR_DENIED: the credential is right, but not for this protocol, or the domain is suspended */
+    bool
+        needs_app_password; /* with ERR_DENIED: the password is right, but does not suffice. The client must not be told */
     uint64_t account;
     char address[ADDRESS_TEXT_MAX];
     struct login_proof proof;  /* see session_credential.h */

@@ -145,7 +145,9 @@ static void state_write(struct operation *op, struct store_view *v, struct slice
     const struct totp_request *r = op->request;
     Merlion__AttributesSet *set = attribute_update_write(&op->update, value);
 
-    if (r->by_other && decision == 0 && (r->action == TOTP_CONFIRM || r->action == TOTP_REMOVE))
+    set->notify =
+        decision == 0 && (r->action == TOTP_CONFIRM || r->action == TOTP_REMOVE); /* sessions may have to end */
+    if (r->by_other && set->notify)
         attributes_command_add(&op->update.arena, set, op->update.owner, slice_str(WEB_LOGINS_ATTRIBUTE),
                                SLICE_LITERAL(""));
     else if (decision == 0 && r->action == TOTP_CONFIRM)

@@ -244,6 +244,4 @@ def run(t):
     heartbeat(t, node)
     failed_heartbeat_test(t, cluster)
 
-    check("app password" not in node.ctl("role", "grant", ANN, "auditor").stdout, "a needless warning about the password")
-    node.ctl("user", "totp", "policy", "cluster", "administrator", "--yes")
-    check("app password" in node.ctl("role", "grant", ANN, "administrator").stdout, "no warning that the password stops working")
+    check("needs a second factor" in node.ctl("role", "grant", ANN, "auditor").stdout, "no note on the second factor")

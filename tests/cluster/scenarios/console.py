@@ -12,8 +12,10 @@ from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 from support.mail import Imap, Smtp
 from support.png import png
 from support.smtp import send
+from support.totp import App
 from support.users import HASH
 from support.web import Balancer, Page, origin
+from support.web_logins import sign_in_with_code
 
 DOMAIN, OTHER, STAFF = "example.org", "neighbour.example", "staff.example"
 ROOT, EVE = f"root@{OTHER}", f"eve@{OTHER}"
@@ -80,8 +82,7 @@ class Console(Page):
 
     def sign_in_as(self, address):
         self.button("Sign out")
-        self.fill_all({"Email address": address, "Password": PASSWORD})
-        self.button("Sign in")
+        sign_in_with_code(self, self.node, address)
         self.find("link", "Users")
 
     def offered(self, role):
@@ -94,6 +95,12 @@ def first_administrator(c):
     c.open(c.url + c.ask_ctl("console", "link")["path"])
     c.fill_all({"Email address": ROOT, "Password": PASSWORD, "Repeat the password": PASSWORD})
     c.button("Continue")
+    c.button("Set up")
+    c.find("image", "QR code for your authenticator app")
+    c.fill("Code from the app", App(c.run("document.querySelector('dialog a').href")).current())
+    c.button("Turn on")
+    c.button("Close")
+    c.button("Done")
     c.find("link", "Settings")
 
 

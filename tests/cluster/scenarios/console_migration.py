@@ -9,6 +9,7 @@ import threading
 from support.cluster import PASSWORD, check, wait_for
 from support.providers import GoogleWorkspace, Microsoft365
 from support.web import Page, origin
+from support.web_logins import sign_in_with_code
 
 DOMAIN, LARGE = "example.sg", "large.example"
 USERS = ANN, BOB, CY, DI = [f"{name}@{DOMAIN}" for name in ("ann.lee", "bob.tan", "cy.wong", "di.kumar")]
@@ -151,9 +152,7 @@ def run(t):
     node.ctl("alias", "add", f"sales@{DOMAIN}", BOB, CY)
     page = Page(t, cluster)
     page.open(f"{origin(node)}/admin/")
-    page.fill("Email address", admin)
-    page.fill("Password", PASSWORD)
-    page.click("button", "Sign in")
+    sign_in_with_code(page, node, admin)
     page.click("link", "Migration")
     page.click("link", DOMAIN)
     with Microsoft365() as microsoft, GoogleWorkspace() as google:

@@ -16,6 +16,7 @@ from support.meetings import meeting
 from support.sink import Behaviour, Sink
 from support.submit import Submit
 from support.web import Page, origin
+from support.web_logins import sign_in_with_code
 
 MARKUP = '<img src=x onerror="alert(1)"><b>invoice</b>'
 PHISHER = "billing@phish.example"
@@ -23,9 +24,11 @@ PHISHER = "billing@phish.example"
 
 def sign_in(page, node, user):
     page.open(f"{origin(node)}/admin/")
-    page.fill("Email address", user)
-    page.fill("Password", PASSWORD)
-    page.click("button", "Sign in")
+    sign_in_with_code(page, node, user)
+
+
+def app_password(node, user):
+    return ask(node, "user", "app-password", "add", user)["password"]
 
 
 def open_screen(page, title):
@@ -39,7 +42,7 @@ def see_as_text(page, text):
 
 
 def inbox_size(node, user):
-    client = Imap(node, user)
+    client = Imap(node, user, app_password(node, user))
     size = client.status("INBOX")["MESSAGES"]
     client.close()
     return size
@@ -99,7 +102,7 @@ def queue(t, page, node, sender):
     t.cleanups.append(sink.end)
     node.ctl("settings", "set", "queue.hosts", f"later.example 127.0.0.1:{sink.port}")
     node.ctl("settings", "set", "queue.schedule", "1h")
-    client = Submit(node, sender)
+    client = Submit(node, sender, app_password(node, sender))
     for name in ("first", "second"):
         client.send(sender, [f"{name}@later.example"], f"From: {sender}\r\nSubject: {name}\r\n\r\nText\r\n".encode())
     client.close()
@@ -292,13 +295,11 @@ def records(t, page, node, admin):
 
 def phishing_report(page, node, administrator, user):
     node.ctl("phishing", "report", user, Jmap(node, user).call("Email/query", filter={"from": PHISHER})["ids"][0])
-    imap = Imap(node, administrator)
+    imap = Imap(node, administrator, app_password(node, administrator))
     notice = email.message_from_bytes(imap.fetch_all("INBOX")[1][-1][-1]).get_payload(decode=True).decode()
     imap.logout()
     page.open(re.search(r"https://\S+/admin/#/search/\d+", notice)[0])
-    page.fill("Email address", administrator)  # the link names the node by its address, for which the browser has no login
-    page.fill("Password", PASSWORD)
-    page.click("button", "Sign in")
+    sign_in_with_code(page, node, administrator)  # the link names the node by its address, for which the browser has no login
     page.find("button", "Purge all matches")
     see_as_text(page, MARKUP)
     page.audit("phishing-reports")

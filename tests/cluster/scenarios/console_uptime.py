@@ -8,10 +8,11 @@ import os
 import pathlib
 
 from support import console_balancers
-from support.cluster import PASSWORD, check, wait_for
+from support.cluster import check, wait_for
 from support.haproxy import offered_settings
 from support.uptime import DOWN, UNMEASURED, report, restart_with_history
 from support.web import Page, origin
+from support.web_logins import sign_in_with_code
 
 MARKUP = '=1+1,"<img src=x onerror=alert(1)>'
 
@@ -82,9 +83,7 @@ def run(t):
 
     page = Page(t, cluster)
     page.open(f"{origin(node)}/admin/")
-    page.fill("Email address", user)
-    page.fill("Password", PASSWORD)
-    page.click("button", "Sign in")
+    sign_in_with_code(page, node, user)
     page.click("link", "Uptime")
     page.see("The probe is off")
     page.select("Month", f"{start:%B %Y}")

@@ -10,11 +10,12 @@ import threading
 import time
 
 from support.alerts import Hooks
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import TOP, check, wait_for
 from support.health import wait_job_result
 from support.probe import probe_start, probed_cluster, server_setting, trusting_cluster, wait_probe
 from support.restore import restored_node
 from support.web import Page, origin
+from support.web_logins import sign_in_with_code
 
 FAILED, NOT_FOUND, REFUSED = 1, 3, 5
 PROBLEM = "failover-drill-failed"
@@ -251,9 +252,7 @@ def console(t, cluster, node):
     page, (user,) = Page(t, cluster), cluster.add_users(1)
     node.ctl("role", "grant", user, "auditor")
     page.open(f"{origin(node)}/admin/")
-    page.fill("Email address", user)
-    page.fill("Password", PASSWORD)
-    page.click("button", "Sign in")
+    sign_in_with_code(page, node, user)
     page.click("link", "Uptime")
     page.ask("Emulation.setEmulatedMedia", media="print")
     for text in ("Failover drill 1", "for the zone a", "taken away", "Not rehearsed"):

@@ -73,14 +73,14 @@ def leave_and_undo(cluster):
     node.ctl("user", "vacation", ANN, "--text", "At the beach", "--subject", "Away")
     node.ctl("role", "grant", ANN, "administrator")
     secret = ask(node, "user", "app-password", "add", ANN, "Phone")["password"]
-    web = logged_in(node, ANN)
-    program = Api(node, web.call("token add", name="laptop")["token"])
-    check(web.refused("user leave", address=ANN).status == 403, "an administrator ends their own access")
     with contextlib.closing(ManageSieve(node, ANN, cluster.tls)) as sieve:
         sieve.ok(b'PUTSCRIPT "rules" "discard;"')
         sieve.ok(b'SETACTIVE "rules"')
     with contextlib.closing(Imap(node, ANN)) as imap:
         imap.do(f"SETACL Archive {BOB} lr")
+    web = logged_in(node, ANN)
+    program = Api(node, web.call("token add", name="laptop")["token"])
+    check(web.refused("user leave", address=ANN).status == 403, "an administrator ends their own access")
     before, session = exported(node), login(other, "imap", secret, ANN)
 
     for text, *words in [("no such user", "--hand-to", f"none@{OWN}"), ("no such user", "--forward", f"none@{OWN}"),
@@ -114,7 +114,7 @@ def leave_and_undo(cluster):
     check(exported(node) == before, [(a, b) for a, b in zip(exported(node), before) if a != b])
     login(node, "imap", secret, ANN)
     program.call("user list")
-    with contextlib.closing(Imap(node, ANN)) as imap:
+    with contextlib.closing(Imap(node, ANN, secret)) as imap:
         acls = [str(imap.do(f"GETACL {name}")) for name in ("Archive", "INBOX")]
         check(BOB in acls[0] and BOB not in acls[1], acls)
     fails(node, "not a leaver", "user", "reinstate", ANN)

@@ -46,6 +46,7 @@ class Account:
         node.ctl("calendar", "share", self.address, CY)
         node.ctl("role", "grant", self.address, "administrator")
         logged_in(node, self.address).call("token add", name=name)
+        node.ctl("user", "totp", "remove", self.address, "--yes")  # so that mail clients can use the password
         node.ctl("user", "app-password", "add", self.address, "Phone")
         node.ctl("sender", "block", "bank.example", "it.example", "--for", self.address)
         self.ctl("forward", FAR, "--keep")

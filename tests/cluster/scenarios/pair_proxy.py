@@ -26,6 +26,7 @@ from support.oidc import CLIENT_SECRET, package_folder, providers_start, token_l
 from support.pairing import paired_clusters, wait_route
 from support.relay_client import Client, bare, expect
 from support.sink import Sink
+from support.totp import enrolled
 from support.transfers import DOWNLOADS, Transfers, imap_append, jmap_upload
 from support.web_sso import Visitor, begin, finish
 
@@ -364,6 +365,18 @@ def endings(front: Any, owner: Any) -> None:
     refused("NO ", Imap, front, ANN)
 
 
+def second_factor(front: Any, owner: Any) -> None:
+    """The proxy refuses the password alone as a wrong one, but does not report it to fail2ban."""
+    user = f"guarded@{DOMAIN}"
+    owner.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    enrolled(owner, user)
+    refused("AUTHENTICATIONFAILED", Imap, front, user)
+    check(Jmap(front, user).http("GET", SESSION).status == 401, "the password alone opens JMAP")
+    Imap(front, user, json.loads(owner.ctl("user", "app-password", "add", user, "--json").stdout)["password"]).logout()
+    wait_for(lambda: f"user={user}" in front.log_text() and f'"login refused" account={user}' in owner.log_text(), 30, "no log")
+    check(f'"login failed" account={user}' not in front.log_text() + owner.log_text(), "fail2ban would count it")
+
+
 def run(t: Any) -> None:
     dns = Dns({})
     t.cleanups.append(dns.end)
@@ -375,7 +388,7 @@ def run(t: Any) -> None:
     b.add_users(2, DOMAIN)
     wait_route(a, DOMAIN, "b")
     wait_route(b, "near.example", "a")
-    for part in logins, streams, reuse, jmap_and_dav, web, networks, short_logins:
+    for part in logins, second_factor, streams, reuse, jmap_and_dav, web, networks, short_logins:
         part(front, owner)
         t.say(part.__name__)
     relay_clients(t, dns, front, owner)

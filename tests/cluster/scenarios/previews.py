@@ -53,7 +53,7 @@ def counts(node, ann, bob, held):
         f"user lock {ann} --refuse-mail": {"locked": (1, 0), "mail-rejected": (1, 0)},
         f"user lock {ann} --only-sending": {"sending-stopped": (1, 0)},
         "user lock nobody@example.sg": {},
-        "user totp policy cluster helpdesk": {"password-refused": (1, 0), "second-factor-missing": (1, 0)},
+        "user totp policy cluster all": {"password-refused": (8, 0), "second-factor-missing": (8, 0)},
         "user totp policy cluster none": {},
         "user app-password policy cluster required": {"password-refused": (8, 0)},
         f"user quota {ann} 5": {"over-quota": (1, 0), "quota-tiny": (1, 0)},

@@ -445,10 +445,22 @@ def reset_link(w, page):
     check(w.accepts(w.password), "IMAP refuses the password from the reset link")
 
 
+def device_connect(page, name="Phone"):
+    """In the last step of an enrollment. Returns the app password."""
+    page.click("button", "New app password")
+    page.fill("Device or app", name)
+    page.click("button", "Create")
+    page.find("dialog", f"App password for {name}")
+    password = page.run("document.querySelector('dialog code').textContent")
+    page.click("button", "Close")
+    return password
+
+
 def two_step(w, page):
     w.go("Two-step verification")
     page.click("button", "Set up")
     page.find("image", "QR code for your authenticator app")
+    page.see("no longer accept your own password")
     w.audit("two-step-setup")
     page.color_scheme("dark")
     page.picture(os.path.join(w.files, "qr.png"))
@@ -465,7 +477,11 @@ def two_step(w, page):
     recovery = re.findall(r"\b[A-Z2-7]{4}(?:-[A-Z2-7]{4}){3}\b", page.text())
     equal(len(set(recovery)), 10)
     w.audit("recovery-codes")
-    w.confirm("Close")
+    page.click("button", "Close")
+    page.find("dialog", "Connect your devices")
+    w.audit("connect-devices")
+    check(w.accepts(device_connect(page)) and not w.accepts(w.password), "IMAP does not follow the enrollment")
+    w.confirm("Done")
     page.see("10 codes left")
     w.audit("two-step")
 
@@ -506,7 +522,9 @@ def enroll_as_required(w, page):
     page.click("button", "Turn on")
     page.find("dialog", "Save your recovery codes")
     recovery = re.findall(r"\b[A-Z2-7]{4}(?:-[A-Z2-7]{4}){3}\b", page.text())
-    w.confirm("Close")
+    page.click("button", "Close")
+    device_connect(page, "Laptop")
+    w.confirm("Done")
     return recovery
 
 
@@ -535,10 +553,10 @@ def required_two_step(w, page):
     recovery = enroll_as_required(w, page)
     page.find("link", CAROL)
     page.click("button", "Change who needs two-step verification")
-    page.tick("Helpdesk")
+    page.tick("All users")
     page.audit("console-second-factor")
     w.confirm("Save")
-    equal(w.json("user", "totp", "policy", "cluster")["roles"], ["helpdesk"])
+    equal(w.json("user", "totp", "policy", "cluster")["roles"], ["all"])
     page.click("button", "Sign out")
     sign_in(page, BOB, PASSWORD)
     page.fill("Verification code", recovery[0])

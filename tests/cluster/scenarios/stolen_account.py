@@ -107,10 +107,9 @@ def links_of_tokens(node):
 def steal(cluster, user):
     """Returns the thief's session."""
     node = cluster.nodes[1]
-    node.ctl("user", "app-password", "add", user, "Thief")
+    secret = ask(node, "user", "app-password", "add", user, "Thief")["password"]
     node.ctl("user", "forward", user, THIEF, "--keep")
     node.ctl("share", "add", user, BOB)
-    logged_in(node, user, code=enrolled(node, user).recovery[0])
     with contextlib.closing(ManageSieve(node, user, cluster.tls)) as sieve:
         sieve.ok(b'PUTSCRIPT "rules" "redirect \\"%s\\";"' % THIEF.encode())
         sieve.ok(b'SETACTIVE "rules"')
@@ -123,7 +122,8 @@ def steal(cluster, user):
     client.close()
     wait_for(lambda: [(row["state"], row["attempts"]) for row in queued(node, user)] == [("waiting", 1)] * 2, 60,
              lambda: queued(node, user))
-    return login(node, "imap", PASSWORD, user)
+    logged_in(node, user, code=enrolled(node, user).recovery[0])
+    return login(node, "imap", secret, user)
 
 
 def queued(node, user):

@@ -55,7 +55,7 @@ def recipes(node):
     node.ctl(*verify[:-1], app.next())
     node.ctl(*recover[:-1], app.recovery[0].lower())
     check(re.search(r"(?i)recovery codes left\W+9\n", node.ctl(*show).stdout), "show does not count the recovery codes")
-    Imap(node, ANN, PASSWORD)
+    Imap(node, ANN, json.loads(node.ctl("user", "app-password", "add", ANN, "iPhone", "--json").stdout)["password"])
 
     old = app.recovery[1]
     app.keep(node.ctl(*renew, "--yes").stdout)

@@ -12,7 +12,7 @@ from support.cluster import PASSWORD, check, needs, wait_for
 from support.mail import Imap
 from support.mailctl import ask
 from support.restore import restored_node
-from support.totp import enrolled
+from support.totp import enrolled, login_code
 from support.web_logins import NEW, copy_of, ended, expect, logged_in, manual, status
 
 CY, ROOT = "cy@example.org", "root@example.org"
@@ -73,9 +73,10 @@ def refusals(a):
 def roles_and_tokens(a, b):
     before = logged_in(a, ROOT)
     a.ctl("role", "grant", ROOT, "administrator")
+    check(before.call("session show")["role"] == "user" and before.refused("user list").status == 403, "a login from before the role")
     console, public = logged_in(a, ROOT), logged_in(a, ROOT, listener="web")
     console.on(b).call("user list")
-    for api in (before, console.on(b, "web"), public, public.on(b, "https")):
+    for api in (console.on(b, "web"), public, public.on(b, "https")):
         check(api.call("session show")["role"] == "user" and api.refused("user list").status == 403, api.listener)
     a.ctl("role", "revoke", ROOT)
     check(console.on(b).refused("user list").status == 403, "a revoked role")
@@ -213,7 +214,7 @@ def expiry(clock, a, b):
     check(sensitive(used, "second") == "reauthentication-required", "an old login makes a sensitive change")
     check(used.request(*used.encode("apply", {"text": ""})).json()["code"] == "reauthentication-required", "an old login applies a file")
     wait_for(lambda: not used.on(a).call("session show")["fresh"], 30, "the first node's time does not follow the clock")
-    used.on(a).call("session reauthenticate", password=PASSWORD)
+    used.on(a).call("session reauthenticate", password=PASSWORD, code=login_code(a, ROOT))
     check(sensitive(used, "second") is None, "re-authentication does not hold on another node")
     clock.advance(40 * 60)
     wait_for(lambda: not used.call("session show")["fresh"], 30, "the login stays fresh")

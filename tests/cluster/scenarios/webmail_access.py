@@ -8,6 +8,7 @@ from support.cluster import PASSWORD, check
 from support.jmap import SESSION, Jmap, ref
 from support.mail import Imap
 from support.mailctl import ask
+from support.web_logins import sign_in_with_code
 from support.webmail import ANN, BOB, CAROL, DOMAIN, Webmail, message
 
 FIRST_LOAD_MAX = 250_000
@@ -59,7 +60,8 @@ def policies(w):
 
 def roles(w):
     w.ctl("role", "grant", CAROL, "administrator")
-    mail, console = login(w, CAROL), login(w, CAROL, "https")
+    same(mail_status(w, login(w, CAROL)), 200, "a role holder without a second factor")
+    console, mail = login(w, CAROL, "https"), login(w, CAROL)
     console.call("user list")
     same([mail.on(w.node, port).refused("user list").status for port in ("webmail", "https")], [403, 403], "a mail login lists users")
     same((mail_status(w, mail), mail_status(w, mail, "https")), (200, 403), "a mail login without and with admin = yes")
@@ -147,7 +149,9 @@ def refusals_in_the_browser(w):
     (name, value), = login(w, CAROL, "https").cookies.items()
     page.ask("Network.setCookie", name=name, value=value, url=w.origin, secure=True, httpOnly=True, path="/")
     w.deliver(message("For Carol"), to=CAROL)
-    w.sign_in(CAROL).see("For Carol")
+    page.open(f"{w.origin}/mail/")
+    sign_in_with_code(page, w.node, CAROL)
+    page.see("For Carol")
 
 
 def run(t):

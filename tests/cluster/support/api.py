@@ -17,6 +17,7 @@ import urllib.parse
 import jsonschema
 
 from support.cluster import Failure, check
+from support.totp import App, login_code
 
 PREFIX = "/api/v1"
 COOKIE = "__Host-merlion"
@@ -76,8 +77,20 @@ class Api:
         other.node, other.listener = node, listener or self.listener
         return other
 
-    def login(self, address, password, **more):
-        return self.call("session create", address=address, password=password, **more)
+    def login(self, address, password, second_factor=True, **more):
+        """Unless second_factor is false, this sets up a second factor that the login needs, as that of a role holder does, and
+        supplies a missing code. From then on, the user's mail clients need an app password."""
+        try:
+            shown = self.call("session create", address=address, password=password, **more)
+        except Problem as problem:
+            if not second_factor or problem.code != "totp-required":
+                raise
+            return self.call("session create", address=address, password=password, code=login_code(self.node, address))
+        if second_factor and shown.get("must_enroll"):
+            app = App(self.call("user totp enroll", address=shown["address"])["uri"])
+            self.call("user totp confirm", address=shown["address"], code=app.current())
+            return self.call("session show")
+        return shown
 
     # ---- HTTP ----
 

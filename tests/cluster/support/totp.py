@@ -50,3 +50,11 @@ def enrolled(node, user):
     app = App(totp(node, "enroll", user)["uri"])
     app.keep(json.dumps(totp(node, "confirm", user, app.current())))
     return app
+
+
+def login_code(node, user):
+    """A code for one login of a user, such as a role holder, whose second factor the test does not care about. It enrolls the user
+    if necessary, so that mail clients then need an app password."""
+    if totp(node, "show", user)["enabled"]:
+        return totp(node, "recovery-codes", user, "--yes")["recovery_codes"][0]["code"]
+    return enrolled(node, user).recovery[0]

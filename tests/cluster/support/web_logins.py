@@ -3,6 +3,7 @@ import os
 
 from support.api import PREFIX, Api
 from support.cluster import PASSWORD, TOP, check
+from support.totp import login_code
 
 NEW = "a rather different passphrase"
 
@@ -16,6 +17,16 @@ def logged_in(node, user, password=PASSWORD, listener="https", **more):
     api = Api(node, listener=listener, strict=True)
     api.login(user, password, **more)
     return api
+
+
+def sign_in_with_code(page, node, user):
+    """On the sign-in page of a support.web.Page, for a role holder. See login_code."""
+    code = login_code(node, user)
+    page.fill("Email address", user)
+    page.fill("Password", PASSWORD)
+    page.click("button", "Sign in")
+    page.fill("Verification code", code)
+    page.click("button", "Verify")
 
 
 def expect(problem, status, code):

@@ -19,7 +19,7 @@
 
 static const char moved_attributes[] =
     "name shared-mailbox activity protocol.* room app-passwords app-password-policy totp web.history "
-    "credentials.revoked login-networks network-refusal "
+    "credentials.revoked login-networks network-refusal password-refusal "
     "directory.failed-binds secured secured.findings secured.item/* directory.id directory.password-stamp "
     "directory.state "
     "directory.reason directory.lock directory.quota directory.rename expire.* preference.* jmap.vacation "
