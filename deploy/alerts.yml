@@ -269,8 +269,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "The spam filter of {{ $labels.instance }} is not responding"
-          description: "Mail is accepted unfiltered or deferred (mailctl settings get filter.on_failure). On that node, run systemctl restart rspamd."
+          summary: "A spam filter or virus scanner of {{ $labels.instance }} is not responding"
+          description: "The node defers mail without its virus scanner. Without its spam filter, filter.on_failure decides. mailctl status says which one is down."
       - alert: MerlionParserUnavailable
         expr: merlion_parser_unavailable == 1
         for: 5m
