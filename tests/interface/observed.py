@@ -235,7 +235,8 @@ def accounts(s):
                  f"share add {ANN} {BOB} --send-as", "share list", f"settings set postmaster {ANN}", "settings get postmaster",
                  "alert test", "alert silence 1h"):
         s.ctl(line)
-    for line in ("token add ci --domain example.org", "token list", "token remove ci", f"role grant {BOB} helpdesk --domain example.org",
+    for line in ("token add ci --domain example.org", "token set ci --program", "token list", "token remove ci",
+                 f"role grant {BOB} helpdesk --domain example.org",
                  "role list", f"role revoke {BOB}", "console link", f"user invite {BOB}", f"user reset-link {BOB}",
                  "domain branding example.org --company Example"):
         s.ctl(line)

@@ -21,8 +21,11 @@ async function otherCredentials() {
   return names.length > 0 ? area : "";
 }
 
-/** @returns {HTMLElement} */
-function passwordCard() {
+/**
+ * @param {string[]} devices the names of the user's app passwords
+ * @returns {HTMLElement}
+ */
+function passwordCard(devices) {
   const outcome = h("div", { role: "status", class: "stack" });
   const element = form({
     fields: [
@@ -30,11 +33,13 @@ function passwordCard() {
       { name: "password", label: t("New password"), type: "password", required: true, help: t("A few unrelated words make a good password.") },
       { name: "again", label: t("Repeat the new password"), type: "password", required: true, repeats: "password" },
       session().totp && { name: "code", label: t("Verification code"), type: "code", required: true, help: t("From your authenticator app, or a recovery code.") },
+      devices.length > 0 && { name: "revoke", label: t("Also sign out the devices that have an app password"), type: "checkbox",
+        help: t("These are: {names}. Choose this if you do not know one of them, or if someone else knew your password.", { names: devices.join(", ") }) },
     ],
     submit: t("Change password"),
-    async onSubmit(values) {
+    async onSubmit({ revoke, ...values }) {
       fill(outcome);
-      setSession(await call("session password", values));
+      setSession(await call("session password", { ...values, app_passwords: revoke ? "revoke" : "keep" }));
       element.reset();
       fill(outcome, notice("good", h("p", { class: "strong" }, t("Your password has been changed.")),
         h("p", {}, tNodes("Enter the new one in your mail apps. If someone else knew the old one, also check your {forwarding} and {filters}.",
@@ -50,8 +55,9 @@ function passwordCard() {
 export const passwordScreen = {
   id: "password",
   title: t("Password"),
-  render: () => session().password === "local" ?
-    page({ title: t("Password"), description: t("Changing it signs you out of other browsers and mail apps. App passwords keep working.") }, passwordCard()) :
+  render: async () => session().password === "local" ?
+    page({ title: t("Password"), description: t("Changing it signs you out of other browsers and mail apps.") },
+      passwordCard((await call("user credentials list", { address: me() })).app_passwords)) :
     page({ title: t("Password") }, card({}, empty(t("Your organization manages your password"),
       t("Change it where you change the password of your company account, or ask your administrator.")))),
 };

@@ -339,8 +339,8 @@ void session_respond(struct api_request *r, const struct session_flow *f)
     }
     json_t *data = login_describe(r, v, f->write.account, &f->write.login);
     store_view_close(&v);
-    if (data && f->one_zone)
-        json_object_set_new(data, "one_zone", json_true());
+    if (data)
+        session_password_outcome_add(f, data);
     if (data)
         api_respond(r, 200, data);
     else

@@ -29,10 +29,16 @@ static const struct effect client_excluded = {
 
 /* ---- states ---- */
 
+static void lock_add(struct preview *p, const struct store_account *a)
+{
+    preview_add(p, &locked, a->address, 0, 0);
+    preview_tokens(p, a, TOKENS_PAUSE);
+}
+
 void preview_state(struct preview *p, const struct store_account *a, enum account_state state)
 {
     if (account_logs_in(a->state) && !account_logs_in(state))
-        preview_add(p, &locked, a->address, 0, 0);
+        lock_add(p, a);
     if (a->state == ACCOUNT_ACTIVE && state == ACCOUNT_NO_SENDING)
         preview_add(p, &not_sending, a->address, 0, 0);
     if (a->state != ACCOUNT_LOCKED && state == ACCOUNT_LOCKED)
@@ -71,7 +77,7 @@ static void suspension_visit(struct preview *p, const struct store_account *a, c
     const struct attribute_edit *edit = arg;
     enum domain_suspension before = store_domain_suspension(p->view, address_domain(a->address));
     if (before == DOMAIN_ACTIVE && account_logs_in(a->state))
-        preview_add(p, &locked, a->address, 0, 0);
+        lock_add(p, a);
     if (before != DOMAIN_SUSPENDED_DEFER && slice_eq(edit->value, SLICE_LITERAL(SUSPENDED_DEFER)))
         preview_add(p, &deferred, a->address, 0, 0);
 }
@@ -122,6 +128,8 @@ static void networks_visit(struct preview *p, const struct store_account *a, con
         if (!w->narrows[i] || (w->edit->owner.kind == OWNER_DOMAIN && strcmp(set_by, "user") == 0))
             continue;
         narrows = true;
+        if (strcmp(network_scopes[i], NETWORKS_WEB) == 0)
+            preview_tokens(p, a, TOKENS_CONFINED_TO_NETWORKS);
         excludes =
             excludes || (login_protocols[i - 1].name && activity_login_address(&activity.logins[i - 1], client)[0] &&
                          !networks_cover(list, slice_str(client)));

@@ -2,7 +2,7 @@
 #include "node/admin/roles/roles.h"
 
 #include "base/json.h"
-#include "node/identity/access/link_record.h"
+#include "node/admin/roles/role_change.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/identity/auth/second_factor.h"
@@ -70,9 +70,7 @@ static int user_find(struct store_view *v, struct admin_call *c, struct store_ac
 /* Adds the changes that give the user this grant, or none if it is NULL. */
 static int changes_add(struct admin_call *c, struct sweep *s, const struct grant *g, struct err_detail *e)
 {
-    char key[ROLE_KEY_SIZE];
     struct store_account a;
-    struct buf after = {0};
     int rc = user_find(s->v, c, &a, e);
     if (rc)
         return rc;
@@ -83,16 +81,12 @@ static int changes_add(struct admin_call *c, struct sweep *s, const struct grant
         store_attribute_each(s->v, owner_cluster(), SLICE_LITERAL(ROLE_PREFIX), SLICE_LITERAL(""), grant_sweep, s);
     if (s->live >= ROLES_MAX)
         return err_set(e, ERR_QUOTA, "%d users already have a role, which is the limit", ROLES_MAX);
-    if (g) {
-        grant_encode(g, &after);
+    Merlion__AttributeChange *change = role_change_propose(s->v, s->arena, s->set, a.id, g);
+    if (!change)
+        return err_set(e, ERR_TOOBIG, "the user has too many ended API tokens: first run mailctl user credentials revoke");
+    attribute_change_expect(s->arena, change, before);
+    if (g)
         json_object_update_new(admin_result(c), row_make(a.address, g));
-    }
-    attribute_change_expect(
-        s->arena, attributes_command_add(s->arena, s->set, owner_cluster(), role_key(a.id, key), buf_slice(&after)),
-        before);
-    if (!slice_eq(before, buf_slice(&after)))
-        link_remove_propose(s->arena, s->set, a.id);
-    buf_close(&after);
     return 0;
 }
 
@@ -205,6 +199,7 @@ static void role_list(struct admin_call *c)
 ADMIN_OPERATION(role_grant, 1050, role_grant,
     .name = "role grant",
     .barrier = BARRIER_REQUIRED,
+    .preview = PREVIEW(role_change),
     .summary = "Give a user a role in the admin console",
     .about = "A user has one role; this command replaces the previous one, also in logins that are open. If the role "
              "requires a second factor (`mailctl user totp policy`), the user's password stops working in mail clients, which then "
@@ -229,7 +224,8 @@ ADMIN_OPERATION(role_revoke, 1060, role_revoke,
     .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(role_removal),
     .summary = "Take a user's role away",
-    .about = "The user keeps self-service. Tokens that the user created stay valid: see `mailctl token list`.",
+    .about = "The user keeps self-service. Their personal API tokens are revoked, and do not return with a new "
+             "role. To keep one for a program, first run `mailctl token set NAME --program`.",
     .manual = "guide/roles.md",
     .examples = "mailctl role revoke bob@example.org\n",
     .args = {ADDRESS_ARG},
