@@ -24,13 +24,13 @@ enum { STORE_FORMAT_ADDRESS_CHANGE = 6, STORE_FORMAT_DOMAIN_CHANGE = 7 };
 
 /* The numbers are stored and sent. */
 enum address_change_kind {
-    ADDRESS_REMOVED = 1,
+    ADDRESS_REMOVED = 1,   /* or a whole domain, which a peer below STORE_FORMAT_SAFE_DEFAULTS ignores */
     ADDRESS_DORMANT,       /* an alias was removed or emptied, and its references may return */
     ADDRESS_STAYS_DORMANT, /* an empty alias was removed: what it has lost before may still return */
     ADDRESS_RETURNED,
     ADDRESS_RENAMED,
     ADDRESS_DOMAIN_RENAMED,  /* from STORE_FORMAT_DOMAIN_CHANGE on; both addresses are domain names */
-    ADDRESS_DOMAIN_REPLACED, /* the same, but the old name does not stay as a domain alias */
+    ADDRESS_DOMAIN_REPLACED, /* the same, but the old name does not stay, or was a domain alias that is removed */
 };
 
 static inline bool address_change_is_of_domain(uint8_t kind)

@@ -15,6 +15,9 @@ enum { STORE_FORMAT_ADDRESS_RELEASE = 4, STORE_FORMAT_RENAMED_RELEASE = 7 };
  * count for every address, because what preceded them is not known. INT64_MAX below that format. address: canonical. */
 int64_t store_address_released(struct store_view *v, struct slice address);
 
+/* The same, but only for what happened to this address in this spelling, not to its domain or the cluster. */
+int64_t store_address_released_alone(struct store_view *v, struct slice address);
+
 /* A domain from another cluster brings the times for the addresses in use. They hold until this cluster records a later release.
  * Any other address counts as released on arrival. */
 #define ARRIVED_ATTRIBUTE "move.arrived"   /* of the domain: seconds and the MODSEQ, each a u64 */

@@ -7,6 +7,9 @@
  * An alias that loses its last target was another address of the user. It is recorded too, and the next pass removes it from the
  * same places, so whoever becomes its target later inherits nothing. Until then it cannot get a target.
  *
+ * From STORE_FORMAT_SAFE_DEFAULTS on, the name of a removed domain or domain alias is recorded in the same way, and stands for all
+ * its addresses. Those in a domain alias are not removed from the places that follow a rename, but get the name of its domain.
+ *
  * The store has no index from an address to its references. The command itself does the first step, which is all of it in a small
  * directory; Upkeep does the others. One sweep serves all users who were removed before it began. Until it has ended, no user or
  * alias can get the address, and no domain rename can begin. */

@@ -1,7 +1,9 @@
 /* Records changes of addresses for paired clusters, and applies theirs (store/address_change.h). Applier thread. */
+#include "store/apply/address_history.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
+#include "store/safe_defaults.h"
 #include "store/tables/attribute_schema.h"
 
 #include <inttypes.h>
@@ -75,10 +77,9 @@ void address_change_record(struct store *s, enum address_change_kind kind, struc
 
 void domain_change_record(struct store *s, const struct retarget *t, bool no_alias)
 {
+    const uint8_t kind = t->to.n == 0 ? ADDRESS_REMOVED : no_alias ? ADDRESS_DOMAIN_REPLACED : ADDRESS_DOMAIN_RENAMED;
     if (s->st.format >= STORE_FORMAT_DOMAIN_CHANGE && address_changes_are_recorded(s))
-        peers_record(s, (struct address_change){.kind = no_alias ? ADDRESS_DOMAIN_REPLACED : ADDRESS_DOMAIN_RENAMED,
-                                                .address = t->from,
-                                                .new_address = t->to});
+        peers_record(s, (struct address_change){.kind = kind, .address = t->from, .new_address = t->to});
 }
 
 /* False: it is not the rename of a paired cluster's domain. */
@@ -107,7 +108,25 @@ static void removal_apply(struct store *s, const struct address_change *c, struc
         dormant_forget(s, address);
     else
         dormant_begin_paired(s, address, c->kind == ADDRESS_DORMANT ? c->number : 0);
+    address_history_free(s, address, SLICE_LITERAL(""));
     removal_begin(s, address);
+}
+
+static void domain_removal_apply(struct store *s, const struct address_change *c)
+{
+    struct slice name;
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && c->kind == ADDRESS_REMOVED &&
+        domain_check(&s->command_arena, c->address, &name) && !domain_is_here(s, name)) {
+        address_history_free(s, name, SLICE_LITERAL(""));
+        removal_begin(s, name);
+    }
+}
+
+static void rename_apply(struct store *s, const struct retarget *t, struct attribute_owner owner)
+{
+    if (owner.kind == OWNER_CLUSTER)
+        address_history_free(s, t->from, t->to);
+    (void)referrer_retarget(s, t, owner);
 }
 
 void address_change_apply(struct store *s, struct attribute_owner owner, struct slice value)
@@ -118,6 +137,7 @@ void address_change_apply(struct store *s, struct attribute_owner owner, struct 
         return;
     if (owner.kind == OWNER_CLUSTER && domain_change_read(s, &c, &t))
         domain_rename_follow(s, &t, c.kind == ADDRESS_DOMAIN_REPLACED);
+    domain_removal_apply(s, &c);
     if (address_change_is_of_domain(c.kind) || !address_check(&s->command_arena, c.address, &t.from) ||
         domain_is_here(s, address_domain(t.from)))
         return;
@@ -126,5 +146,5 @@ void address_change_apply(struct store *s, struct attribute_owner owner, struct 
     else if (c.kind != ADDRESS_RENAMED)
         removal_apply(s, &c, t.from);
     else if (address_check(&s->command_arena, c.new_address, &t.to))
-        (void)referrer_retarget(s, &t, owner);
+        rename_apply(s, &t, owner);
 }

@@ -1,6 +1,7 @@
 #include "store/apply/address_history.h"
 
 #include "store/apply/rename_state.h"
+#include "store/safe_defaults.h"
 #include "store/tables/address_history_schema.h"
 
 static void history_write(struct store *s, struct slice key, struct address_history h)
@@ -70,6 +71,20 @@ void address_history_name_end(struct store *s, struct slice domain)
     h.holder = holder;
     h.last = h.ended = (uint64_t)s->st.time_ms;
     history_write(s, key_domain_setting(&k, HELD_NAME_PREFIX, domain), h);
+}
+
+void address_history_free(struct store *s, struct slice name, struct slice successor)
+{
+    if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS)
+        return;
+    struct key k;
+    struct buf value = {0};
+    const struct freed_name old = freed_name_get(batch_reader(s), name);
+    buf_put_u64(&value, (uint64_t)s->st.time_ms);
+    buf_put_u64(&value, (uint64_t)(slice_eq(old.successor, successor) ? old.other_ms : old.last_ms));
+    buf_append_slice(&value, successor);
+    batch_setting_put(s, freed_name_key(&k, name), buf_slice(&value));
+    buf_close(&value);
 }
 
 static void id_put(struct store *s, struct slice domain, uint64_t id)

@@ -10,6 +10,8 @@ void address_history_end(struct store *s, struct slice address);
 void address_history_share(struct store *s, struct slice address);
 /* Call before the name of a domain or domain alias is dropped. */
 void address_history_name_end(struct store *s, struct slice domain);
+/* Records a struct freed_name. successor: empty if the owner is gone. */
+void address_history_free(struct store *s, struct slice name, struct slice successor);
 void address_history_rename(struct store *s, struct slice from_domain, struct slice to_domain);
 
 #endif

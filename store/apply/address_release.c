@@ -87,6 +87,12 @@ int64_t store_address_released(struct store_view *v, struct slice address)
     return or_brought(later_of(time, v, key_of(address, key)), v, address);
 }
 
+int64_t store_address_released_alone(struct store_view *v, struct slice address)
+{
+    char key[KEY_SIZE];
+    return or_brought(later_of(0, v, key_of(address, key)), v, address);
+}
+
 bool store_was_renewed(struct store_view *v)
 {
     return later_of(0, v, SLICE_LITERAL(RENEWED_TIME)) > 0;

@@ -109,6 +109,7 @@ void op_domain_remove(struct store *s, const Merlion__Command *c, Merlion__Resul
         domain_name_drop(s, name);
         scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_DOMAIN, .domain = name});
         attributes_drop(s, owner_domain(name));
+        removal_domain_begin(s, name, SLICE_LITERAL(""));
         s->cluster_changed = true;
     }
 }

@@ -1,5 +1,5 @@
 /* The commands that add and remove domain aliases. Applier thread. */
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/address_release.h"
 
 static const char is_alias[] = "the domain is an alias: use its primary domain";
@@ -149,10 +149,13 @@ void op_domain_alias_add(struct store *s, const Merlion__Command *c, Merlion__Re
 
 void domain_alias_remove(struct store *s, struct slice alias, Merlion__Result *r)
 {
-    if (domain_in_rename(s, alias))
+    if (domain_in_rename(s, alias)) {
         op_refuse(r, ERR_CONFLICT, "the domain is being renamed: try again when that is complete");
-    else
-        domain_alias_drop(s, alias);
+        return;
+    }
+    const struct slice primary = arena_copy(&s->command_arena, domain_primary(batch_reader(s), alias));
+    domain_alias_drop(s, alias);
+    removal_domain_begin(s, alias, primary);
 }
 
 void op_domain_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)

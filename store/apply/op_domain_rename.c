@@ -4,6 +4,7 @@
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
 #include "store/old_server.h"
+#include "store/safe_defaults.h"
 #include "store/tables/sieve_schema.h"
 #include "store/apply/address_history.h"
 #include "store/apply/address_release.h"
@@ -24,6 +25,10 @@ bool domain_in_rename(struct store *s, struct slice domain)
 
 int domain_new_check(struct store *s, struct slice name, const char **why_r)
 {
+    *why_r = "the references to the previous domain of this name are still being changed: try again shortly";
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && !domain_known(s, name) &&
+        address_is_removed(batch_reader(s), name))
+        return ERR_BUSY;
     *why_r = "a paired cluster is renaming this domain: try again shortly";
     return s->st.format >= STORE_FORMAT_DOMAIN_CHANGE && domain_in_rename(s, name) && !domain_known(s, name) ? ERR_BUSY
                                                                                                              : 0;
@@ -248,6 +253,7 @@ static void rename_finish(struct step *st)
 {
     retarget_settings(st->s, &st->retarget); /* they may have been set meanwhile */
     if (st->rename.no_alias) {
+        address_history_free(st->s, st->rename.from, st->rename.to);
         retarget_srs(st->s, &st->retarget);
         if (st->s->st.format >= STORE_FORMAT_RELAY_RENAME)
             retarget_relay_senders(st->s, &st->retarget);

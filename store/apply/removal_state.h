@@ -11,6 +11,8 @@
 /* ---- removal_sweep.c ---- */
 /* After a user, an alias or the old name of a domain has been removed. Does nothing below STORE_FORMAT_REMOVAL. */
 void removal_begin(struct store *s, struct slice address);
+/* After a domain has been removed, or an alias of the domain `successor`. Does nothing below STORE_FORMAT_SAFE_DEFAULTS. */
+void removal_domain_begin(struct store *s, struct slice name, struct slice successor);
 /* False: there is nothing to do now. */
 bool removal_step(struct store *s);
 /* Also while dormant references return. */
@@ -42,6 +44,7 @@ bool address_changes_are_recorded(struct store *s);
 /* Does nothing for an address of another cluster. new_address: empty, unless it was renamed. */
 void address_change_record(struct store *s, enum address_change_kind kind, struct slice address,
                            struct slice new_address);
+/* t->to: empty if the domain was removed. */
 void domain_change_record(struct store *s, const struct retarget *t, bool no_alias);
 /* The attribute ADDRESS_CHANGE_APPLY. The check returns 0 or ERR_BUSY. */
 int address_change_check(struct store *s, struct slice value, const char **why_r);

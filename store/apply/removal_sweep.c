@@ -3,6 +3,7 @@
 #include "store/apply/address_release.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
+#include "store/safe_defaults.h"
 
 enum { STEP_WORK = 16 * 1000 }; /* records read: some milliseconds. Replicas must agree on it */
 
@@ -160,8 +161,19 @@ void removal_begin(struct store *s, struct slice address)
     bool running = sweep_load(s, &sweep);
     bool untouched = !running || (sweep.phase == PHASE_ALIASES && sweep.cursor.n == 0);
     removed_record(s, address, running ? sweep.pass + !untouched : 0);
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS) /* their readers do not ask what the sweep has yet to remove */
+        unlink_settings(s);
     if (!running)
         sweep_run(s, (struct sweep){0});
+}
+
+void removal_domain_begin(struct store *s, struct slice name, struct slice successor)
+{
+    if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS)
+        return;
+    address_history_free(s, name, successor);
+    domain_change_record(s, &(struct retarget){name, successor}, true);
+    removal_begin(s, name);
 }
 
 bool removal_step(struct store *s)

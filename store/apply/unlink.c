@@ -7,27 +7,9 @@
 
 enum { ENTRY_WORK = 2, WRITE_WORK = 16 };
 
-/* The recorded address or domain that the text names; empty: none. */
-static struct slice removed_name(struct store *s, struct slice text)
-{
-    uint8_t base[SUBADDRESS_MAX];
-    struct slice value;
-    bool is_keyword = slice_find(text, '@') == text.n && slice_find(text, '.') == text.n;
-    if (is_keyword || text.n >= KEY_MAX)
-        return SLICE_LITERAL("");
-    struct slice name = ascii_lower(&s->command_arena, text);
-    for (; name.n > 0; name = address_strip(batch_reader(s), name, base)) {
-        if (address_is_removed(batch_reader(s), name))
-            return arena_copy(&s->command_arena, name);
-        if (address_lookup(batch_reader(s), name, &value))
-            break;
-    }
-    return SLICE_LITERAL("");
-}
-
 bool names_removed(struct store *s, struct slice text)
 {
-    return removed_name(s, text).n > 0;
+    return removed_name_find(batch_reader(s), &s->command_arena, text).n > 0;
 }
 
 /* One value that is being swept. */
@@ -50,7 +32,7 @@ static struct site site_of(enum place_storage storage, struct attribute_owner ow
 /* True: the address must go. The state may have been written then, so nothing in the map is valid any more. */
 static bool site_loses(struct store *s, struct site *site, struct slice address)
 {
-    struct slice removed = removed_name(s, address);
+    struct slice removed = removed_name_find(batch_reader(s), &s->command_arena, address);
     if (removed.n == 0)
         return false;
     struct dormant_reference r = {.place = site->place,
@@ -64,6 +46,25 @@ static bool site_loses(struct store *s, struct site *site, struct slice address)
     return true;
 }
 
+/* An address in a removed domain alias follows its domain, in the places where it would follow a rename. */
+static struct slice site_follow(struct store *s, const struct site *site, struct slice address)
+{
+    const enum place_rename rule = site->place->on_rename;
+    if (rule != ON_RENAME_FOLLOWS && rule != ON_RENAME_STAYS_COVERED)
+        return address;
+    const struct slice followed = removed_domain_follow(batch_reader(s), &s->command_arena, address);
+    return slice_eq(followed, address) ? address : address_renamed(s, followed);
+}
+
+static bool list_has(struct site *site, struct slice list, struct slice address)
+{
+    site->work += list.n / 1024;
+    while (list.n > 0)
+        if (slice_ieq(place_entry_next(site->place->syntax, &list, NULL), address))
+            return true;
+    return false;
+}
+
 /* The entries that stay, with the separator between them. False: all stay. */
 static bool list_filter(struct store *s, struct site *site, struct slice list, struct slice *left_r)
 {
@@ -73,16 +74,19 @@ static bool list_filter(struct store *s, struct site *site, struct slice list, s
     list = arena_copy(&s->command_arena, list);
     while (list.n > 0) {
         struct slice entry;
-        struct slice address = place_entry_next(syntax, &list, &entry);
+        const struct slice written = place_entry_next(syntax, &list, &entry), address = site_follow(s, site, written);
+        const bool follows = !slice_eq(address, written);
         site->work += ENTRY_WORK;
         if (syntax == SYNTAX_LINES)
-            site->detail = slice_from(slice_trim(entry), address.n);
-        if (site_loses(s, site, address)) {
+            site->detail = slice_from(slice_trim(entry), written.n);
+        changed |= follows;
+        if ((follows && (list_has(site, buf_slice(&left), address) || list_has(site, list, address))) ||
+            site_loses(s, site, address)) {
             changed = true;
         } else if (entry.n > 0) {
             if (buf_len(&left) > 0)
                 buf_append_byte(&left, place_separator(syntax));
-            buf_append_slice(&left, slice_trim(entry));
+            buf_append_slice(&left, follows ? address : slice_trim(entry));
         }
     }
     if (changed) {
@@ -165,8 +169,12 @@ size_t unlink_catch_all(struct store *s, struct slice key, struct slice value)
 {
     struct slice address;
     struct site site = site_of(PLACE_CATCH_ALL, owner_domain(key));
-    if (record_bytes_read(value, &address) && site_loses(s, &site, address)) {
-        batch_string_put(s, TABLE_DOMAIN, key, SLICE_LITERAL(""));
+    if (!record_bytes_read(value, &address))
+        return ENTRY_WORK;
+    const struct slice followed = site_follow(s, &site, address);
+    const bool follows = !slice_eq(followed, address), is_lost = site_loses(s, &site, followed);
+    if (follows || is_lost) {
+        batch_string_put(s, TABLE_DOMAIN, key, is_lost ? SLICE_LITERAL("") : followed);
         s->cluster_changed = true;
     }
     return ENTRY_WORK + site.work;

@@ -72,6 +72,22 @@ struct address_history address_history_of_name(struct table_reader t, struct sli
     return history_read(t, key_domain_setting(&k, HELD_NAME_PREFIX, domain));
 }
 
+struct slice freed_name_key(struct key *k, struct slice name)
+{
+    char hash[NUMBER_SIZE];
+    (void)snprintf(hash, sizeof hash, "%016" PRIx64, hash_of(name));
+    return key_domain_setting(k, "held-freed.", slice_str(hash));
+}
+
+struct freed_name freed_name_get(struct table_reader t, struct slice name)
+{
+    struct key k;
+    struct slice v;
+    if (!table_string(t, TABLE_SETTING, freed_name_key(&k, name), &v) || v.n < 16)
+        return (struct freed_name){0};
+    return (struct freed_name){(int64_t)get_le64(v.p), (int64_t)get_le64(v.p + 8), slice_from(v, 16)};
+}
+
 /* ---- where an address leads ---- */
 
 uint64_t address_holder(struct table_reader t, uint64_t account, int64_t created_ms)

@@ -2,7 +2,8 @@
  *
  *   held-id.DOMAIN  the ID of a name that was part of a rename; any other domain's is the hash of its name
  *   held.ID.HASH    struct address_history, as four u64, by the hash of the local part. That of the empty one has the domain's mark
- *   held-name.NAME  the same for the name of a domain or domain alias that was dropped. Its holder is an ID, and its marks are times */
+ *   held-name.NAME  the same for the name of a domain or domain alias that was dropped. Its holder is an ID, and its marks are times
+ *   held-freed.HASH struct freed_name, as two u64 and the rest, by the hash of a domain's name or of a paired cluster's address */
 #ifndef STORE_TABLES_ADDRESS_HISTORY_SCHEMA_H
 #define STORE_TABLES_ADDRESS_HISTORY_SCHEMA_H
 
@@ -21,6 +22,13 @@ struct address_history {
     uint64_t ended;  /* the mark of the last change other than growing into a list */
 };
 
+/* A name that was removed or replaced, from STORE_FORMAT_SAFE_DEFAULTS on. A domain that has moved to a paired cluster has none. */
+struct freed_name {
+    int64_t last_ms;
+    int64_t other_ms;       /* the last time that it had another successor, or none */
+    struct slice successor; /* the name under which its owner lives on; may be empty */
+};
+
 uint64_t address_history_id(struct table_reader t, struct slice domain);
 /* In k: the prefix of a domain's settings, and the name of an address's. */
 struct slice address_history_prefix(struct table_reader t, struct key *k, struct slice domain);
@@ -31,6 +39,9 @@ bool address_history_is_valid(struct slice value);
 /* All zero if there is none. */
 struct address_history address_history_get(struct table_reader t, struct slice address);
 struct address_history address_history_of_name(struct table_reader t, struct slice domain);
+struct slice freed_name_key(struct key *k, struct slice name);
+/* The same. The successor lies in the map. */
+struct freed_name freed_name_get(struct table_reader t, struct slice name);
 
 /* The hash of the account's identity. As in store_dav_account_id, a second copy of one original is somebody else. */
 uint64_t address_holder(struct table_reader t, uint64_t account, int64_t created_ms);

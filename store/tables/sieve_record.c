@@ -1,5 +1,6 @@
 /* Encoding of the Sieve tables, and the functions of store/sieve.h that need no view. */
 #include "store/tables/fields.h"
+#include "store/tables/script_dates.h"
 #include "store/tables/sieve_schema.h"
 #include "store/tables/text.h"
 
@@ -155,15 +156,30 @@ static struct reader head_read(struct slice v, enum script_kind kind)
 
 void record_script_write(struct buf *b, struct slice text)
 {
-    head_write(b, SCRIPT_KIND_TEXT);
+    record_dated_script_write(b, SLICE_LITERAL(""), text);
+}
+
+void record_dated_script_write(struct buf *b, struct slice dates, struct slice text)
+{
+    head_write(b, dates.n > 0 ? SCRIPT_KIND_DATED_TEXT : SCRIPT_KIND_TEXT);
+    if (dates.n > 0)
+        buf_put_bytes(b, dates);
     buf_append_slice(b, text);
+}
+
+bool record_dated_script_read(struct slice v, struct slice *dates_r, struct slice *text_r)
+{
+    const bool is_dated = v.n >= 2 && v.p[1] == SCRIPT_KIND_DATED_TEXT;
+    struct reader in = head_read(v, is_dated ? SCRIPT_KIND_DATED_TEXT : SCRIPT_KIND_TEXT);
+    *dates_r = is_dated ? read_bytes(&in, SCRIPT_DATES_SIZE_MAX) : SLICE_LITERAL("");
+    *text_r = in.in;
+    return !in.failed && in.in.n <= STORE_SCRIPT_MAX;
 }
 
 bool record_script_read(struct slice v, struct slice *text_r)
 {
-    struct reader in = head_read(v, SCRIPT_KIND_TEXT);
-    *text_r = in.in;
-    return !in.failed && in.in.n <= STORE_SCRIPT_MAX;
+    struct slice dates;
+    return record_dated_script_read(v, &dates, text_r);
 }
 
 void record_vacation_write(struct buf *b, const struct store_vacation *r)

@@ -31,9 +31,13 @@ void record_sieve_add(struct buf *b, const struct store_script *script);
 /* Sets all but the owner. */
 bool record_sieve_read(struct slice v, struct store_sieve *s);
 
-enum script_kind { SCRIPT_KIND_TEXT = 1, SCRIPT_KIND_VACATION, SCRIPT_KIND_FORWARD };
+enum script_kind { SCRIPT_KIND_TEXT = 1, SCRIPT_KIND_VACATION, SCRIPT_KIND_FORWARD, SCRIPT_KIND_DATED_TEXT };
 void record_script_write(struct buf *b, struct slice text);
+/* From STORE_FORMAT_SAFE_DEFAULTS on, the text may follow its dates (store/tables/script_dates.h). Empty ones are omitted. */
+void record_dated_script_write(struct buf *b, struct slice dates, struct slice text);
+/* Both read both kinds. */
 bool record_script_read(struct slice v, struct slice *text_r);
+bool record_dated_script_read(struct slice v, struct slice *dates_r, struct slice *text_r);
 void record_vacation_write(struct buf *b, const struct store_vacation *r);
 bool record_vacation_read(struct slice v, struct store_vacation *r);
 void record_forward_write(struct buf *b, const struct store_forward *r);

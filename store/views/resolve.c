@@ -6,8 +6,10 @@
 #include "store/old_server.h"
 #include "store/postmaster.h"
 #include "store/safe_defaults.h"
+#include "store/reference.h"
 #include "store/sieve.h"
 #include "store/tables/address_history_schema.h"
+#include "store/tables/removal_schema.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
 #include "store/views/journal.h"
@@ -56,6 +58,7 @@ struct store_list {
     unsigned seen_n, seen_cap;
     unsigned lookups, lookups_max;
     struct journal_scope journal; /* while steps run */
+    bool is_sweeping;             /* likewise: some targets may have been removed */
     bool journaled;               /* mail of some that were met is copied */
     bool locked;                  /* a locked account was met */
     bool hidden;                  /* a hidden account was met */
@@ -400,6 +403,8 @@ static void postmaster_go_on(struct store_list *l, struct store_view *v, const s
 
 static void target_take(struct store_list *l, struct store_view *v, struct slice target)
 {
+    if (l->is_sweeping && l->lookups > 0 && !store_target_follow(v, &l->arena, &target))
+        return;
     if (store_domain_place(v, address_domain(target)) == DOMAIN_HERE)
         look_up(l, v, target);
     else if (l->lookups++ >= l->lookups_max)
@@ -434,6 +439,7 @@ static void step_run(struct store_list *l, struct store_view *v)
 static bool steps_run(struct store_list *l, struct store_view *v, unsigned lookups)
 {
     l->journal = journal_scope_get(v);
+    l->is_sweeping = store_setting_get(v, SWEEP_SETTING, &(struct slice){0}) == 0;
     for (unsigned end = l->lookups + lookups; l->next && !l->truncated && !l->met && l->lookups < end;)
         step_run(l, v);
     return l->next && !l->truncated && !l->met;

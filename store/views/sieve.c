@@ -87,7 +87,7 @@ static bool version_get(struct store_view *v, uint64_t version, enum script_kind
 {
     struct key k;
     return view_get(v, TABLE_SCRIPT, key_u64(&k, version), value_r) && view_whole(v, TABLE_SCRIPT, value_r->n >= 2) &&
-           value_r->p[1] == kind;
+           (value_r->p[1] == SCRIPT_KIND_DATED_TEXT ? SCRIPT_KIND_TEXT : value_r->p[1]) == kind;
 }
 
 int store_script_text(struct store_view *v, uint64_t version, struct slice *text_r)

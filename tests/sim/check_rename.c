@@ -13,7 +13,9 @@
 #include "store/dormant.h"
 #include "store/lists.h"
 #include "store/old_server.h"
+#include "store/reference.h"
 #include "store/removal.h"
+#include "store/safe_defaults.h"
 
 /* Domains are numbered from 1: first the r*.test, then these two. */
 enum { SIM = RENAME_DOMAINS + 1, SIM2, NAMES, TEXT = 32 };
@@ -247,10 +249,29 @@ static bool domain_add(const Merlion__DomainAdd *c, bool store_accepted)
     return true;
 }
 
+static void references_remove(struct place p, bool is_alias);
+
+static void domain_follow(struct place *p, struct place from, struct place to)
+{
+    if (p->domain == from.domain)
+        p->domain = to.domain;
+}
+
+/* The name is no longer local. */
+static void domain_references_remove(unsigned d)
+{
+    has_relay_sender[d] &= check_format() < STORE_FORMAT_SAFE_DEFAULTS;
+    for (unsigned l = 0; check_format() >= STORE_FORMAT_SAFE_DEFAULTS && l < RENAME_LOCALS; l++)
+        references_remove((struct place){d, l}, false);
+}
+
 static bool domain_alias_remove(unsigned d)
 {
     if (!domains[d].primary || is_primary(d) || is_running(d))
         return false;
+    if (check_format() >= STORE_FORMAT_SAFE_DEFAULTS)
+        references_each(domain_follow, (struct place){d, 0}, (struct place){domains[d].primary, 0}, false);
+    has_relay_sender[d] &= check_format() < STORE_FORMAT_SAFE_DEFAULTS;
     domains[d].primary = 0;
     return true;
 }
@@ -266,6 +287,7 @@ static bool domain_remove(unsigned d)
         if (is_used(&domains[d].entries[l]))
             return false;
     domains[d] = (struct domain){0};
+    domain_references_remove(d);
     return true;
 }
 
@@ -377,12 +399,6 @@ static bool alias_remove(const Merlion__AliasRemove *c)
     return true;
 }
 
-static void domain_follow(struct place *p, struct place from, struct place to)
-{
-    if (p->domain == from.domain)
-        p->domain = to.domain;
-}
-
 static void rename_begin(unsigned from, unsigned to, bool no_alias)
 {
     references_each(domain_follow, (struct place){from, 0}, (struct place){to, 0}, false);
@@ -416,7 +432,9 @@ static int paired_remove(const Merlion__AttributesSet *c)
     (void)snprintf(text, sizeof text, "%.*s", (int)change.address.n, change.address.p);
     if (address_change_is_of_domain(change.kind))
         return paired_domain_rename(domain_of(text), &change);
-    if (check_format() >= STORE_FORMAT_ADDRESS_CHANGE && !domains[place_of(text).domain].primary)
+    if (domain_of(text) && !domains[domain_of(text)].primary)
+        domain_references_remove(domain_of(text));
+    if (!domain_of(text) && check_format() >= STORE_FORMAT_ADDRESS_CHANGE && !domains[place_of(text).domain].primary)
         references_remove(place_of(text), false);
     return true;
 }
@@ -572,6 +590,13 @@ static void entry_same(struct store_view *v, struct place p)
     const struct holder *h = &holders[p.domain][p.local];
     if (e->account && h->former && h->former != e->account)
         expect(store_address_is_reassigned(v, slice_str(text), h->former_until_ms - 1), v, "former owner", text);
+    if (h->former && h->former != e->account && e->account) {
+        struct arena a = {0};
+        struct slice named = slice_str(text);
+        expect(!store_reference_follow(v, &a, h->former_until_ms - 1, &named) || !slice_eq(named, slice_str(text)), v,
+               "old reference", text);
+        arena_close(&a);
+    }
     expect((store_alias_find(v, slice_str(text), &targets) == 0) == (is_used(e) && !e->account), v, "kind", text);
     if (is_primary(p.domain) && e->emptied && e->has_send_as)
         expect(slice_eq(store_list_send_as(v, slice_str(text)), SLICE_LITERAL(NOBODY)), v, "emptied senders", text);

@@ -164,6 +164,8 @@ static void paired_remove(struct client *c)
         change.kind = sim_chance(500000) ? ADDRESS_DOMAIN_RENAMED : ADDRESS_DOMAIN_REPLACED;
         change.address = slice_str(sim_chance(700000) ? domains[1] : domain_any()); /* aliases lead there */
         change.new_address = slice_str(sim_chance(700000) ? domains[2] : domain_any());
+    } else if (change.address.p[1] == '0') {
+        change.address = slice_from(change.address, strlen("p0@"));
     }
     address_change_write(&value, &change);
     attributes_command_add(&arena, attributes_command(&arena, &command), owner_cluster(),

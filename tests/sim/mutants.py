@@ -270,6 +270,9 @@ MUTANTS = {
     "dormant-references-never-return": [("store/apply/op_alias.c", "removal_undo(s, address, buf_slice(&targets));", "")],
     "any-alias-inherits-references": [("store/apply/removal_sweep.c", "dormant_wake(s, address, &targets)",
                                        "dormant_wake(s, address, targets.n ? NULL : &targets)")],
+    # Format 8: the references to removed domains and domain aliases (plan.rename), and the dates of scripts (plan.sieve).
+    "removed-domain-stays-a-target": [("store/apply/op_domain.c", "removal_domain_begin(s, name,", "(void)(s, name,")],
+    "domain-alias-loses-its-references": [("store/apply/op_domain_alias.c", "(s, alias, primary);", "(s, alias, slice_first(primary, 0));")],
     # Format 6: a paired cluster reports a removal (plan.rename).
     "paired-address-stays-a-target": [("store/apply/address_change.c", "    removal_begin(s, address);\n", "")],
     "paired-domain-keeps-its-name": [("store/apply/op_domain_rename.c", ".phase = RENAME_TARGETS", ".phase = RENAME_FORWARDS")],

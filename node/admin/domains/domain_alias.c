@@ -129,6 +129,7 @@ static json_t *remaining_find(const struct admin_call *c)
 
 ADMIN_COROUTINE(removed)
 {
+    domain_removal_wait(c, arg(c, "name"), c->answer);
     json_t *remaining = admin_scan(c, remaining_find);
     rename_remaining(c, json_incref(remaining), arg(c, "name"));
     admin_ok(c, c->answer);
@@ -190,8 +191,9 @@ ADMIN_OPERATION(domain_alias_remove, 350, domain_alias_remove,
     .name = "domain alias remove",
     .preview = PREVIEW(domain_alias_removal),
     .summary = "Remove a domain alias and its DKIM keys",
-    .about = "Users and their mail are not affected. The output names what still refers to the alias: from now on its "
-             "addresses are remote ones.",
+    .about = "Users and their mail are not affected. Aliases, catch-alls, forwards, settings and Sieve redirects that "
+             "name an address in the alias keep reaching the same user. Allow entries, spoofing exceptions and relay "
+             "senders for it are removed. The output names the places that still spell the name out.",
     .manual = "guide/domains.md",
     .examples = "mailctl domain alias remove example.net\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"}},

@@ -6,5 +6,7 @@
 
 /* Main loop, after a read barrier. False: the call has failed. */
 bool domain_removal_allowed(struct admin_call *c, const char *name);
+/* A step (node/admin/steps.h) after the removal: waits for the sweep (store/removal.h). If that takes long, `result` gets a note. */
+void domain_removal_wait(struct admin_call *c, const char *name, json_t *result);
 
 #endif

@@ -6,9 +6,11 @@
 #include "node/admin/common/text_check.h"
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
+#include "node/admin/steps.h"
 #include "node/identity/directory/directory.h"
 #include "store/old_server.h"
 #include "store/domains.h"
+#include "store/safe_defaults.h"
 
 #include <stdio.h>
 
@@ -40,23 +42,30 @@ static void name_claim(struct admin_call *c)
     domain_claim_check(c, "name", domain_add_now);
 }
 
-static void referrers_report(struct admin_call *c, json_t *data)
+static json_t *referrers_scan(const struct admin_call *c)
 {
     char pattern[ADMIN_ADDRESS_MAX];
     snprintf(pattern, sizeof pattern, "@%s", arg(c, "name"));
-    json_t *found = referrers_find(c->host->services->store, &c->principal, pattern);
-    json_object_set_new(data, "notes", referrers_notes(found, "still points into this domain, which is now remote"));
-    json_decref(found);
+    return referrers_find(c->host->services->store, &c->principal, pattern);
 }
 
-static void domain_remove_begin(struct admin_call *c)
+ADMIN_COROUTINE(domain_remove_begin)
 {
-    if (!domain_removal_allowed(c, arg(c, "name")))
-        return;
-    c->after = referrers_report;
     COMMAND(DomainRemove, domain_remove, DOMAIN_REMOVE);
     op.name = arg(c, "name");
-    admin_propose(c, &command, "name", "see: mailctl domain list, mailctl user list DOMAIN, mailctl alias list DOMAIN");
+    if (!domain_removal_allowed(c, op.name))
+        return;
+    const bool sweeps = admin_format(c) >= STORE_FORMAT_SAFE_DEFAULTS;
+    const char *fate = !sweeps ? "still points into this domain, which is now remote"
+                       : store_domain_is_alias(admin_view(c), slice_str(op.name)) ? "now names the primary domain"
+                                                                                  : "no longer points into this domain";
+    const json_t *found = admin_scan(c, referrers_scan);
+    if (!admin_commit(c, &command, "name",
+                      "see: mailctl domain list, mailctl user list DOMAIN, mailctl alias list DOMAIN"))
+        return;
+    json_object_set_new(admin_result(c), "notes", referrers_notes(found, fate));
+    domain_removal_wait(c, op.name, admin_result(c));
+    admin_done(c);
 }
 
 struct domain_rows {
@@ -121,7 +130,10 @@ ADMIN_OPERATION(domain_remove, 170, domain_remove_begin,
     .barrier = BARRIER_REQUIRED,
     .preview = PREVIEW(domain_removal),
     .summary = "Stop accepting mail for a domain",
-    .about = "Refused while the domain has users, aliases, domain aliases or a route `@DOMAIN` in `queue.routes`.",
+    .about = "Refused while the domain has users, aliases, domain aliases or a route `@DOMAIN` in `queue.routes`.\n\n"
+             "Its addresses are removed from aliases, catch-alls, forwards and settings, and Sieve scripts stop sending "
+             "to them, so that the domain's next owner gets nothing. The output names the references. If the same "
+             "people have moved to another provider, add them again.",
     .examples = "mailctl domain remove example.org\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
     .confirm = "Stop accepting mail for %s?",

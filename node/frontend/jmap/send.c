@@ -1,7 +1,10 @@
 /* The host of a submission session without a connection. On the request's coroutine. */
 #include "node/frontend/jmap/send.h"
 
+#include "node/core/runtime/address.h"
 #include "node/frontend/jmap/internal.h"
+#include "node/transport/outbound/queue/deliver/attempt.h"
+#include "store/reference.h"
 
 #include <stdio.h>
 
@@ -74,6 +77,27 @@ static int host_write(struct smtp_submit *smtp, struct write *w)
 
 /* ---- the transaction ---- */
 
+/* A delayed message is for those who had the addresses when it was scheduled. */
+static bool recipient_send(struct jmap_sending *s, struct smtp_client_recipient *r)
+{
+    char text[ADDRESS_TEXT_MAX];
+    struct store_queue_item item;
+    struct store_view *v = jmap_view(s->call);
+    if (!s->item || store_queue_item(v, s->item, &item) != 0)
+        return smtp_submit_recipient(&s->smtp, r);
+    struct smtp_client_recipient now = *r;
+    const struct slice found = slice_str(address_to_find(v, r->address, text));
+    struct slice address = found;
+    if (!store_reference_follow(v, &s->call->arena, item.received_ms, &address)) {
+        outcome_set(&r->outcome, SMTP_FAILED, "5.7.17", "the address was removed after the message was scheduled");
+        return false;
+    }
+    now.address = slice_eq(address, found) ? r->address : address;
+    const bool is_accepted = smtp_submit_recipient(&s->smtp, &now);
+    r->outcome = now.outcome;
+    return is_accepted;
+}
+
 static bool envelope_send(struct jmap_sending *s)
 {
     struct smtp_client_mail *mail = s->smtp.mail;
@@ -81,7 +105,7 @@ static bool envelope_send(struct jmap_sending *s)
     if (!smtp_submit_sender(&s->smtp))
         return false;
     for (size_t i = 0; i < mail->n && jmap_yield(s->call); i++)
-        accepted += smtp_submit_recipient(&s->smtp, &mail->recipients[i]);
+        accepted += recipient_send(s, &mail->recipients[i]);
     return !jmap_failed(s->call) && (s->item ? accepted > 0 : accepted == mail->n);
 }
 

@@ -263,11 +263,15 @@ static void referrers_search(void *arg)
     f->referrers = referrers_find_with_lists(f->request->services->store, arena_str(&f->arena, f->change.address));
 }
 
+static bool is_domain_name(struct slice name)
+{
+    return slice_find(name, '@') == name.n;
+}
+
 /* The route of a domain that is new, or whose copy has just been purged, is not known yet. The caller could claim it anyway. */
 static bool is_callers(const struct follow *f, struct store_view *v, struct slice name)
 {
-    const struct pair_route route =
-        pair_route_find(v, address_change_is_of_domain(f->change.kind) ? name : address_domain(name));
+    const struct pair_route route = pair_route_find(v, is_domain_name(name) ? name : address_domain(name));
     return route.place == PAIR_UNKNOWN || route.cluster == f->request->cluster;
 }
 
@@ -314,7 +318,7 @@ int address_change_serve(struct pair_request *r)
     struct follow f = {.request = r,
                        .change = {.kind = given.kind, .number = given.number, .new_address = given.new_address}};
     int rc = 0;
-    if (address_change_is_of_domain(given.kind)) {
+    if (address_change_is_of_domain(given.kind) || is_domain_name(given.address)) {
         f.change.address = given.address;
         rc = spelling_follow(&f);
         arena_close(&f.arena);

@@ -141,7 +141,7 @@ def domain_alias(w):
     w.ctl("alias", "add", f"desk@{OTHER}", f"dee@{ALIAS}")
     exported = w.ctl("export").stdout
     removed = ask(w, "domain", "alias", "remove", ALIAS, "--yes")
-    check(removed["remaining"] == [{"kind": "alias", "name": f"desk@{OTHER}"}], str(removed))
+    check(removed["remaining"] == [] and dee in w.ctl("alias", "show", f"desk@{OTHER}").stdout, str(removed))
     check(is_unknown(w, f"dee@{ALIAS}"), "mail for the removed alias is accepted")
     w.ctl("apply", "-", text=exported)
     check(w.ctl("export").stdout == exported, "apply does not restore the alias")
@@ -254,7 +254,7 @@ def domain_rename(w):
     w.ctl("domain", "add", "empty.example", "--catch-all", f"u1@{ALIAS}")
     w.ctl("alias", "add", f"left@{OTHER}", "someone@empty.example")
     said = w.ctl("domain", "remove", "empty.example", "--yes").stdout
-    check(f"alias left@{OTHER} still points into this domain" in said, said)
+    check(f"alias left@{OTHER} no longer points into this domain" in said, said)
     w.cluster.verify()
 
 

@@ -368,7 +368,7 @@ static void faults_add(struct sieve_delivery *d, struct visit *v, const struct s
     for (size_t i = 0; i < r->fault_count; i++) {
         const struct sieve_fault *f = &r->faults[i];
         error_add(d, v, error_text(d, &f->origin, f->error.text, f->quarantines ? "; quarantined in Junk" : ""));
-        error_notice_add(d, v, f);
+        error_notice_add(d, v, &f->origin, f);
     }
     if (r->hidden)
         v->warning = error_text(d, &r->hidden_origin, "cannot examine the whole message: ", r->hidden);
@@ -432,6 +432,9 @@ void effects_add(struct sieve_delivery *d, struct visit *v, const struct sieve_r
     if (keep)
         effects_keep(d, v, SIEVE_KEPT_AFTER_FAILURE);
     faults_add(d, v, r);
+    for (size_t i = 0; i < r->count; i++) /* the notice takes the place that was reserved for the send */
+        if (slice_eq(slice_str(actions[i].note), SLICE_LITERAL(SIEVE_TARGET_GONE)))
+            error_notice_add(d, v, &r->actions[i].origin, NULL);
     v->passes_on |= redirects;
     v->runs++;
 }

@@ -39,10 +39,11 @@ static bool is_reported(const struct sieve_delivery *d, const struct visit *v, e
 }
 
 /* One for each role of a script, whatever its name and its error. */
-static Merlion__SieveKey *key_make(struct sieve_delivery *d, const struct visit *v, enum sieve_position position)
+static Merlion__SieveKey *key_make(struct sieve_delivery *d, const struct visit *v, enum sieve_position position,
+                                   const char *kind)
 {
     struct buf text = {0};
-    buf_printf(&text, "error notice %d ", (int)position);
+    buf_printf(&text, "%s notice %d ", kind, (int)position);
     if (owner_of(position) == OWNER_DOMAIN)
         buf_append_slice(&text, address_domain(v->user));
     struct body_hash hash = body_hash_of(buf_slice(&text));
@@ -64,15 +65,24 @@ static void text_write(enum owner owner, const struct sieve_fault *fault, struct
         buf_append_str(out, "Later scripts could file it, but not forward, answer or reject it.\n");
     if (owner != OWNER_USER)
         buf_append_str(out, "To see each failure, run mailctl trace for a recipient.\n");
-    buf_append_str(out, "\nThis notice is sent at most once a day for a script.\n");
 }
 
-static void mail_write(const struct sieve_delivery *d, enum owner owner, struct slice to,
-                       const struct sieve_fault *fault, struct sieve_mail *mail)
+static void target_text_write(const struct sieve_origin *origin, struct buf *out)
+{
+    buf_append_str(out, "A Sieve script did not send a message to another address:\n\n    ");
+    sieve_origin_describe(origin, out);
+    buf_append_str(out, "\n    " SIEVE_TARGET_GONE "\n\n"
+                        "The address may belong to someone else now. A message that the rule was to\n"
+                        "redirect is kept in the mailbox instead.\n\n"
+                        "Please correct or delete the rule. If the present owner of the address is\n"
+                        "the right recipient, save the script or the rule again without any change.\n");
+}
+
+static void mail_write(const struct sieve_delivery *d, enum owner owner, struct slice to, struct buf *text,
+                       struct sieve_mail *mail)
 {
     const char *host = d->config.write->envelope->host;
     char domain[FROM_DOMAIN_SIZE];
-    struct buf text = {0};
     from_domain_for_notice(d->store, owner == OWNER_CLUSTER ? SLICE_LITERAL("") : to, host, domain);
     snprintf(mail->from, sizeof mail->from, "mailer-daemon@%s", domain);
     smtp_date_field_write(d->now_ms, &mail->text);
@@ -84,17 +94,17 @@ static void mail_write(const struct sieve_delivery *d, enum owner owner, struct 
                owner == OWNER_CLUSTER ? host : "");
     mail->null_sender = true;
     mail->utf8 = !idn_is_ascii(buf_slice(&mail->text));
-    text_write(owner, fault, &text);
-    mime_text_part_write(buf_slice(&text), &mail->text);
-    buf_close(&text);
+    buf_append_str(text, "\nThis notice is sent at most once a day for a script.\n");
+    mime_text_part_write(buf_slice(text), &mail->text);
 }
 
-void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct sieve_fault *fault)
+void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct sieve_origin *origin,
+                      const struct sieve_fault *fault)
 {
-    enum sieve_position position = d->evaluation.sequence.positions[fault->origin.stage];
+    enum sieve_position position = d->evaluation.sequence.positions[origin->stage];
     enum owner owner = owner_of(position);
     struct sieve_mail mail = {0};
-    struct buf to = {0};
+    struct buf to = {0}, text = {0};
     if (is_reported(d, v, position))
         return;
     v->reported |= 1U << position;
@@ -103,9 +113,14 @@ void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct si
         buf_append_byte(&to, '@');
         buf_append_slice(&to, address_domain(v->user));
     }
-    mail_write(d, owner, buf_slice(&to), fault, &mail);
+    if (fault)
+        text_write(owner, fault, &text);
+    else
+        target_text_write(origin, &text);
+    mail_write(d, owner, buf_slice(&to), &text, &mail);
     send_once(d, v, owner == OWNER_USER ? v->account : 0, arena_copy(&d->arena, buf_slice(&to)), &mail,
-              key_make(d, v, position));
+              key_make(d, v, position, fault ? "error" : "target"));
+    buf_close(&text);
     buf_close(&to);
     buf_close(&mail.text);
 }

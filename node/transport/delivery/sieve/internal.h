@@ -181,6 +181,7 @@ void effects_body_set(struct sieve_delivery *d, struct visit *v, const struct pl
 Merlion__SieveKey *effects_key(struct arena *a, const uint8_t key[SIEVE_HASH_SIZE], uint32_t seconds);
 
 #define SIEVE_ALREADY_ANSWERED "this sender has had a reply already"
+#define SIEVE_TARGET_GONE "the address was removed or renamed after the rule was written"
 #define SIEVE_MAY_NOT_SEND "the user may not send mail"
 #define SIEVE_KEPT_AFTER_REJECTION "keep, because the target of a redirect rejected the message"
 #define SIEVE_KEPT_AFTER_FAILURE "keep, because an action failed"
@@ -200,7 +201,9 @@ const char *send_redirect_refusal(struct sieve_delivery *d, const struct visit *
 void send_once(struct sieve_delivery *d, struct visit *v, uint64_t account, struct slice address,
                const struct sieve_mail *mail, Merlion__SieveKey *key);
 
-/* error_notice.c. Adds at most one send, which tells the owner of the script about the fault. */
-void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct sieve_fault *fault);
+/* error_notice.c. Adds at most one send, which tells the owner of the script about the fault at this origin, or without one
+ * about SIEVE_TARGET_GONE. */
+void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct sieve_origin *origin,
+                      const struct sieve_fault *fault);
 
 #endif

@@ -20,6 +20,7 @@
 #include "store/domain_limits.h"
 #include "store/domains.h"
 #include "store/lists.h"
+#include "store/reference.h"
 #include "store/waiting.h"
 
 /* ---- recipients ---- */
@@ -92,6 +93,24 @@ static const char *recipient_add(struct sieve_delivery *d, struct slice address)
         account_add(r, r->found[i], address, earlier_n);
     for (size_t at = 0; at < r->found_remote.n; at += strlen(r->found_remote.text + at) + 1)
         remote_add(d, slice_str(r->found_remote.text + at), address);
+    return NULL;
+}
+
+/* Makes an address from a script lead to the owner that its author meant. Returns NULL, or why it leads nowhere. */
+static const char *target_follow(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
+                                 struct slice *address)
+{
+    char text[ADDRESS_TEXT_MAX];
+    struct store_script script;
+    const struct slice found = slice_str(address_to_find(d->store, *address, text));
+    struct slice target = found;
+    if (!sieve_sequence_script(&d->evaluation.sequence, d->store, v->account, &a->origin, &script)) {
+        if (!store_target_follow(d->store, &d->arena, &target))
+            return "the recipient has been removed";
+    } else if (!store_script_follow(d->store, &d->arena, &script, *address, &target)) {
+        return SIEVE_TARGET_GONE;
+    }
+    *address = slice_eq(target, found) ? *address : target;
     return NULL;
 }
 
@@ -406,13 +425,14 @@ static const char *redirect_check(struct sieve_delivery *d, const struct visit *
     struct identity identity;
     const struct sieve_compose compose = compose_of(d, v, &identity);
     struct recipients *r = recipients_begin(d);
-    const char *refusal = v->junk ? "junk mail is not forwarded" : NULL;
+    struct slice address = a->redirect.address;
+    const char *refusal = v->junk ? "junk mail is not forwarded" : target_follow(d, v, a, &address);
     if (!refusal && !by_operator)
-        refusal = is_active(d, v->account) ? sieve_forward_denied(d->store, a->redirect.address) : SIEVE_MAY_NOT_SEND;
+        refusal = is_active(d, v->account) ? sieve_forward_denied(d->store, address) : SIEVE_MAY_NOT_SEND;
     if (!refusal)
-        refusal = sieve_redirect_refusal(&compose, a->redirect.address);
+        refusal = sieve_redirect_refusal(&compose, address);
     if (!refusal)
-        refusal = recipient_add(d, a->redirect.address);
+        refusal = recipient_add(d, address);
     if (!refusal && d->config.write->envelope->trusted && !v->generated && !other_domains_trust(d, v))
         refusal = "From may be forged, and the recipient does not trust the sender";
     if (!refusal && spoofs_recipient(d, v, a))
@@ -467,6 +487,17 @@ const char *send_redirect(struct sieve_delivery *d, struct visit *v, const struc
 
 /* ---- generated messages ---- */
 
+static const char *targets_follow(struct sieve_delivery *d, const struct visit *v, const struct sieve_action *a,
+                                  struct sieve_strings *addresses)
+{
+    struct slice *items = plan_array_grow(d, addresses->items, addresses->count, 1, sizeof *items);
+    const char *refusal = NULL;
+    for (size_t i = 0; i < addresses->count && !refusal; i++)
+        refusal = target_follow(d, v, a, &items[i]);
+    addresses->items = items;
+    return refusal;
+}
+
 static const char *addresses_add(struct sieve_delivery *d, struct sieve_strings addresses, bool by_operator)
 {
     const char *refusal = NULL;
@@ -493,7 +524,10 @@ static const char *generated_check(struct sieve_delivery *d, const struct visit 
         store_sieve_key_present(d->store, v->account, SIEVE_KEY_VACATION, a->vacation.key, d->now_ms))
         return SIEVE_ALREADY_ANSWERED;
     if (a->kind == SIEVE_NOTIFY) {
-        const char *to = addresses_add(d, a->notify.to, by_operator), *cc = addresses_add(d, a->notify.cc, by_operator);
+        struct sieve_notify n = a->notify;
+        if ((refusal = targets_follow(d, v, a, &n.to)) || (refusal = targets_follow(d, v, a, &n.cc)))
+            return refusal;
+        const char *to = addresses_add(d, n.to, by_operator), *cc = addresses_add(d, n.cc, by_operator);
         refusal = to ? to : cc;
     } else {
         refusal = recipient_add(d, v->from);

@@ -161,6 +161,32 @@ void sieve_sequence_close(struct sieve_sequence *s)
     *s = (struct sieve_sequence){0};
 }
 
+/* An origin does not tell a personal script from a global one of the same name, so the older one counts. */
+bool sieve_sequence_script(const struct sieve_sequence *s, struct store_view *v, uint64_t account,
+                           const struct sieve_origin *origin, struct store_script *script_r)
+{
+    struct owners o;
+    struct store_account a;
+    struct store_script global;
+    if (store_account_get(v, account, &a) != 0)
+        return false;
+    owners_get(v, &a, &o);
+    if (slice_eq(origin->script, s->stages[origin->stage].name)) {
+        const struct store_script at[SIEVE_POSITIONS] = {[SIEVE_CLUSTER_BEFORE] = o.cluster.before,
+                                                         [SIEVE_DOMAIN_BEFORE] = o.domain.before,
+                                                         [SIEVE_USER] = o.account.active,
+                                                         [SIEVE_DOMAIN_AFTER] = o.domain.after,
+                                                         [SIEVE_CLUSTER_AFTER] = o.cluster.after};
+        *script_r = at[s->positions[origin->stage]];
+        return script_r->version != 0;
+    }
+    const bool is_personal = store_script_find(&o.account, origin->script, script_r) == 0;
+    if (store_script_find(&o.cluster, origin->script, &global) == 0 &&
+        (!is_personal || global.modified_ms < script_r->modified_ms))
+        *script_r = global;
+    return script_r->version != 0;
+}
+
 int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account, struct slice name, bool by_operator,
                       struct sieve_script **script_r)
 {

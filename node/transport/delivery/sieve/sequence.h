@@ -34,6 +34,11 @@ bool sieve_sequence_load(struct sieve_sequence *s, struct lru *cache, struct sto
 unsigned sieve_sequence_needs(const struct sieve_sequence *s);
 void sieve_sequence_close(struct sieve_sequence *s);
 
+/* The stored script that has the command at this origin, which may be an included one. False: it is the account's vacation reply or
+ * forward, or has been deleted. */
+bool sieve_sequence_script(const struct sieve_sequence *s, struct store_view *v, uint64_t account,
+                           const struct sieve_origin *origin, struct store_script *script_r);
+
 /* For `include`: a script of the account, or of the cluster if account is 0. Returns 0 and a reference, ERR_NOTFOUND, or the
  * compiler's error. by_operator: a script from before `user secure` is not found, because no deactivation stops it there. */
 int sieve_script_load(struct lru *cache, struct store_view *v, uint64_t account, struct slice name, bool by_operator,

@@ -16,6 +16,7 @@
 #include "node/transport/outbound/queue/deliver/verdict.h"
 #include "protocol/smtp/link.h"
 #include "store/queue_handover.h"
+#include "store/reference.h"
 
 enum {
     TOUCH_WAIT_MS = 3000, /* a delivery waits that long for touch */
@@ -700,6 +701,17 @@ static bool quarantine_has_expired(const struct delivery *d)
            (i->expires_ms <= i->received_ms || i->expires_ms <= ground_time_ms(d->all->ground));
 }
 
+/* Such as mail for a paired cluster, or for an old server. The domain's name may be a stranger's by now. */
+static bool destination_is_gone(struct attempt *a)
+{
+    struct store_view *v;
+    if (store_view_open(a->ground->services->store, &v))
+        return false;
+    const bool is_gone = store_domain_was_freed(v, a->destination, a->i.received_ms);
+    store_view_close(&v);
+    return is_gone;
+}
+
 static void delayed_done(struct attempt *a, bool has_outcomes)
 {
     struct delivery *d = container_of(a, struct delivery, attempt);
@@ -747,6 +759,10 @@ void delivery_begin(struct delivery *d)
     if (quarantine_has_expired(d)) {
         settle_untried(d, SMTP_FAILED, "5.7.1",
                        "not forwarded: suspected spam or a mail loop, and its quarantine has ended");
+        return;
+    }
+    if (destination_is_gone(&d->attempt)) {
+        settle_untried(d, SMTP_FAILED, "5.7.18", "the recipient's domain was removed while the message was queued");
         return;
     }
     struct slice to = d->attempt.destination;
