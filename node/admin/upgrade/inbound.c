@@ -12,7 +12,7 @@ enum { SLOTS_MAX = 1024, CLIENTS_MAX = 1000 }; /* the newest 64 MB of the trace 
 
 static const struct effect checked = {
     "private-networks-checked",
-    "Mail from private addresses is checked and scanned, unless check.trusted names the address or its network",
+    "Mail from private addresses is checked and scanned, unless check.trusted names them (listed from this node's trace)",
     "address", "addresses"};
 static const struct effect distrusted = {
     "proxy-subnet-distrusted",
