@@ -2,7 +2,7 @@
 #include "node/admin/cluster/time_zone.h"
 
 #include "node/admin/admin.h"
-#include "node/core/cluster/notices.h"
+#include "node/core/settings/settings.h"
 #include "protocol/admin/date.h"
 
 enum { FORMAT_TIME_ZONE = 4 };
@@ -25,7 +25,7 @@ static void cluster_time(struct admin_call *c)
         return;
     json_t *data = json_pack("{s:I, s:o}", "time_ms", (json_int_t)admin_now_ms(c), "time_zone",
                              admin_text(setting_value(v, SETTING_TIME_ZONE)));
-    json_object_set_new(data, "confirm", json_boolean(confirmations_are_on(v)));
+    json_object_set_new(data, "confirm", json_boolean(!setting_equals(v, SETTING_MAILCTL_CONFIRM, "no")));
     admin_ok(c, data);
 }
 

@@ -4,7 +4,6 @@
 #include "node/core/crash/report.h"
 #include "node/core/runtime/address.h"
 #include "node/core/settings/settings.h"
-#include "store/address_release.h"
 #include "store/address.h"
 #include "store/dead_targets.h"
 #include "store/hidden.h"
@@ -210,30 +209,6 @@ static json_t *quarantine_notice(struct store *store)
         json_sprintf("quarantined messages: %u. See mailctl queue list --quarantined, then release or cancel them", n));
 }
 
-/* ---- confirmations ---- */
-
-/* Scripts for earlier releases do not expect the questions. */
-bool confirmations_are_on(struct store_view *v)
-{
-    return setting_equals(v, SETTING_MAILCTL_CONFIRM, "auto") ? !store_predates_format_4(v, 0)
-                                                              : setting_equals(v, SETTING_MAILCTL_CONFIRM, "yes");
-}
-
-static json_t *confirmations_notice(struct store *store)
-{
-    struct store_view *v;
-    if (store_view_open(store, &v) != 0)
-        return NULL;
-    const bool undecided = setting_equals(v, SETTING_MAILCTL_CONFIRM, "auto") && !confirmations_are_on(v);
-    store_view_close(&v);
-    return !undecided
-               ? NULL
-               : json_pack("{s:s, s:[], s:s}", "code", "confirmations-off", "nodes", "text",
-                           "mailctl does not ask before harmful changes, because scripts for releases before 0.5.0 "
-                           "would hang. "
-                           "Once the upgrade is finalized, run mailctl settings set mailctl.confirm yes (or no)");
-}
-
 void notices_add(const struct replication_status *s, struct store *store, json_t *other, json_t *status)
 {
     json_t *notices =
@@ -253,7 +228,6 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
                       "remove ALIAS TARGET"));
     json_array_extend(notices, other);
     json_decref(other);
-    json_array_append_new(notices, confirmations_notice(store));
     json_t *notes = json_array();
     for (size_t i = 0; i < json_array_size(notices); i++)
         json_array_append_new(notes, json_sprintf("Notice: %s", json_get_string(json_array_get(notices, i), "text")));

@@ -14,7 +14,5 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
 /* Messages in the quarantine. In a long queue it is a lower bound, and the first one may take several calls to find. */
 unsigned notices_quarantined(struct store *store);
 
-/* The effect of the setting mailctl.confirm. */
-bool confirmations_are_on(struct store_view *v);
 
 #endif

@@ -207,13 +207,10 @@ def quarantine_deferred(t, node, user):
     node.ctl("alias", "remove", alias, "--yes")
 
 
-def questions_follow_age(node, user, asks):
-    """Scripts for releases before format 4 expect no question on a terminal."""
+def asks_before_locking(node, user):
+    """The default is the same in a cluster of any age."""
     status, shown = at_terminal(node, "no", "user", "lock", user)
-    check((status, "Continue?" in shown) == (5 * asks, asks), f"user lock: {status}: {shown}")
-    node.ctl("user", "unlock", user)
-    notices = json.loads(node.ctl("status", "--json", ok=False).stdout)["notices"]
-    check(("confirmations-off" in str(notices)) != asks, f"notices: {notices}")
+    check(status == 5 and "Continue?" in shown, f"user lock: {status}: {shown}")
 
 
 def backups_follow_format(node, folder):
@@ -262,9 +259,9 @@ def releases_live_on(t):
         backups_follow_format(node, os.path.join(folder, "continued"))
         before, attachments = upgrade(node), []
         attachments_follow_format(node, users[0], attachments)
-        questions_follow_age(node, users[0], before["format"] >= 4)
+        asks_before_locking(node, users[0])
         node.ctl("upgrade", "finalize", "--yes")
-        questions_follow_age(node, users[0], before["format"] >= 4)
+        asks_before_locking(node, users[0])
         attachments_follow_format(node, users[0], attachments)
         if before["format"] < 4:
             audit_is_replicated(node, "audited.example")
