@@ -149,6 +149,7 @@ static const struct command commands[] = {
     {"sieve test", .run = ctl_sieve_test},
     {"status", .exit = status_exit},
     {"storage key export", .notes_to_stderr = true},
+    {"upgrade finalize", .always_previews = true},
     {"user export", .work = user_export_run},
     {"user import", .dialog = apply_file},
     {"user list", .limit_is_one_page = true},

@@ -211,12 +211,14 @@ ADMIN_OPERATION(upgrade_finalize, 70, finalize,
     .barrier = BARRIER_REQUIRED,
     .summary = "Switch to the new data format; this rules out a rollback",
     .about = "Run it when all nodes have the new version and you are satisfied with it. It is refused while any node "
-             "runs a version that does not support the new format, or does not answer. Stored mail is not changed, "
-             "and clients are not affected.\n\n"
+             "runs a version that does not support the new format, or does not answer. Stored mail is not changed.\n\n"
+             "A new default that can lock someone out or stop mail begins at this point. The command therefore first lists "
+             "whom that affects, also with `--yes`; with `--json`, the list goes to standard error. `--preview` shows only the "
+             "list.\n\n"
              "After a later downgrade, maild does not start. It names the version to install and leaves its data "
              "unchanged.",
     .manual = "runbooks/upgrade-and-rollback.md",
-    .examples = "mailctl upgrade finalize\nmailctl upgrade finalize --yes\n",
+    .examples = "mailctl upgrade finalize --preview\nmailctl upgrade finalize\nmailctl upgrade finalize --yes\n",
     .head = {{"format", "FORMAT", ADMIN_NUMBER}},
     .preview = PREVIEW(upgrade_finalize),
     .confirm = "Finalize the upgrade? No node can be rolled back to an earlier version afterwards.",

@@ -174,7 +174,8 @@ def postmaster_at_upgrade(t, w):
     check(is_accepted("postmaster@unnamed.example"), "the postmaster's mail is rejected before finalizing")
     listed = upgrading.affected(node)["postmaster-missing"]
     check(listed == ["postmaster@unnamed.example", "postmaster"], f"finalizing lists {listed}")
-    upgrading.finalize(cluster)
+    said = node.ctl("upgrade", "finalize", "--yes").stdout
+    check("postmaster@unnamed.example" in said, f"upgrade finalize --yes says {said}")
     check([is_accepted(f"postmaster@{name}.example") for name in ("named", "unnamed")] == [True, False], "after finalizing")
 
 
