@@ -1,15 +1,16 @@
-"""Every credential against every way of losing access, on every node, as the table in docs/guide/security.md describes it."""
+"""Every credential against every way of losing access, on every node, and that the table in docs/guide/security.md says the same.
+With MERLION_UPDATE=1 in the environment, a run that passes rewrites the table."""
 import contextlib
+import os
 from concurrent.futures import ThreadPoolExecutor
 
-from support.access_matrix import LINKS, LOSSES, OTHERS, OWN, TOKENS, WEB, mismatches, row
+from support import access_table
+from support.access_matrix import CLUSTER_RESTORE, LOSSES, OTHERS, OWN, REVOKED, mismatches, row
 from support.api import Api
 from support.cluster import check
 from support.credentials import Domain, Provider
 from support.ldap import Proxy, Slapd
 from support.restore import restored_node
-
-ENDED_BY_RESTORE = WEB | LINKS
 
 
 def long_operation(t, node, slapd):
@@ -30,9 +31,9 @@ def long_operation(t, node, slapd):
 def restore(t, cluster, slapd, provider):
     with contextlib.closing(Domain(cluster.nodes, slapd, provider)) as d:
         d.credentials_issue()
-    cluster.nodes[0].ctl("backup", t.folder("backup"))
-    d.nodes, d.held = [restored_node(cluster, t.folder("backup"))], {}
-    return [f"restore: {name} is wrong" for name, _ in mismatches(d, ENDED_BY_RESTORE & set(d.probes))]
+    cluster.nodes[0].ctl("backup", t.folder("backup"), "--plain")
+    d.nodes = [restored_node(cluster, t.folder("backup"))]
+    return [f"restore: {name} is wrong" for name, _ in mismatches(d, CLUSTER_RESTORE.stops & set(d.probes))]
 
 
 def run(t):
@@ -43,4 +44,7 @@ def run(t):
         cluster.verify()
         wrong += restore(t, cluster, slapd, provider)
     check(not wrong, "\n  ".join(wrong))
-    t.say(f"{len(LOSSES) + 1} events, {len(OWN | TOKENS | OTHERS)} credentials")
+    if os.environ.get("MERLION_UPDATE"):
+        access_table.PAGE.write_text(access_table.page())
+    check(access_table.PAGE.read_text() == access_table.page(), f"{access_table.PAGE} is stale: run {access_table.COMMAND}")
+    t.say(f"{len(LOSSES) + 1} events, {len(OWN | REVOKED | OTHERS)} credentials")

@@ -34,17 +34,20 @@ def new_password(node):
     check(password_set(node, BOB) == f"Changed the password of {BOB}.\n", "a note without other credentials")
     node.ctl("user", "app-password", "add", BOB, "Phone")
     node.ctl("role", "grant", BOB, "administrator")
-    logged_in(node, BOB).call("token add", name="laptop")
+    logged_in(node, BOB).call("token add", name="laptop", program=True)
     node.ctl("user", "rename", BOB, "robert@example.org", "--no-alias")
     user_add(node, BOB)
     check(ask(node, "user", "credentials", "list", BOB)["api_tokens"] == [], "a new user has the tokens of the address")
     robert = "robert@example.org"
-    valid = json.loads(password_set(node, robert, "--json"))["still_valid"]
-    check(valid == {"app_passwords": ["Phone"], "oauth_tokens": False, "api_tokens": ["laptop"], "other_api_tokens": 0}, valid)
+    result = json.loads(password_set(node, robert, "--json"))
+    check(result["still_valid"] == {"app_passwords": [], "oauth_tokens": False, "api_tokens": ["laptop"], "other_api_tokens": 0}, result)
+    check(result["revoked_app_passwords"] == ["Phone"], result)
+    node.ctl("user", "app-password", "add", robert, "Phone")
     said = password_set(node, robert)
     check('"Phone"' in said and '"laptop"' in said and f"mailctl user credentials revoke {robert}" in said, said)
 
     node.ctl("role", "revoke", robert)
+    node.ctl("user", "app-password", "add", robert, "Phone")
     helpdesk = Api.with_token(node, "--role", "helpdesk", "--domain", "example.org", strict=True)
     result = helpdesk.call("user credentials revoke", address=robert)
     check((result["app_passwords"], result["api_tokens"], codes(result["todo"])) == (["Phone"], [], ["revoke-api-tokens"]), result)
@@ -78,7 +81,9 @@ def links_of_tokens(node):
 
     secret = link("first")
     node.ctl("user", "lock", maker)
-    expect(secret, 200, "a lock of the token's maker")
+    expect(secret, 404, "a lock of the token's maker")
+    node.ctl("user", "unlock", maker)
+    expect(secret, 200, "the unlock")
     node.ctl("token", "remove", "first")
     node.ctl("token", "add", "first")
     expect(secret, 404, "the token was replaced")
@@ -94,14 +99,14 @@ def links_of_tokens(node):
 
     node.ctl("user", "unlock", maker)
     password_set(node, maker)
-    programs["last"] = Api(node, logged_in(node, maker).call("token add", name="last")["token"])
+    programs["last"] = Api(node, logged_in(node, maker).call("token add", name="last", program=True)["token"])
     secret = link("last")
     node.ctl("role", "revoke", maker)
     Api.with_token(node, "--role", "helpdesk").call("user credentials revoke", address=maker)
     expect(secret, 404, "a revocation that leaves the token")
     secret = link("last")
     node.ctl("user", "remove", maker, "--yes")
-    expect(secret, 200, "the removal of the token's maker")
+    expect(secret, 200, "the removal of the maker of a program's token")
 
 
 def steal(cluster, user):

@@ -1,27 +1,36 @@
 """The ways of losing access, and which of the credentials in credentials.py each must end."""
 import contextlib
+import json
+import os
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
 
-from support.cluster import Failure, check, wait_for
-from support.credentials import Connection, Domain
+from support.cluster import PASSWORD, Failure, check, wait_for
+from support.credentials import USERS, Connection, Domain
 from support.ldap import Slapd
+from support.totp import enrolled, login_code
 
 NEW = "a rather different passphrase"
-USERS = ("ann", "al", "dee", "di")
+WITHOUT_ROLE = [user for user in USERS if user != "ada"]
 LOCAL = {"password", "cached password", "password connection"}
 DIRECTORY = {"directory password", "cached directory password", "directory connection"}
 APP = {"app password", "app password connection"}
 OAUTH = {"oauth token", "cached oauth token", "oauth token without a name", "oauth connection"}
 LOCAL_WEB = {"web login", "sso web login", "web stream"}
 WEB = LOCAL_WEB | {"directory web login"}
-LINKS = {"link", "link for another user"}
+LINKS = {"link", "link for another user", "link of a token", "link of a program's token"}
 TOKENS = {"api token", "api token of a token", "token stream"}
+PERSONAL = TOKENS | {"link for another user", "link of a token"}
+PROGRAMS = {"program's token", "token of a program's token", "converted token", "link of a program's token"}
 MAIL = LOCAL | DIRECTORY | APP | OAUTH
 CONNECTIONS = {name for name in MAIL if name.endswith("connection")}
-OWN = MAIL | WEB | LINKS
+OWN = MAIL | WEB | {"link"}
 OTHERS = {"bystander", "domain's api token", "domain's auditor token"}
+BACKUP_LOCK = threading.Lock()
 PROTOCOLS_OFF = ("--imap", "off", "--pop3", "off", "--submission", "off", "--managesieve", "off")
+PROTOCOLS_ON = tuple("on" if word == "off" else word for word in PROTOCOLS_OFF)
 
 
 def each(*words, users=USERS):
@@ -34,11 +43,48 @@ def domain(*words):
 
 
 def directory(action):
-    return lambda d: [action(d.slapd, d.uid(user)) for user in ("dee", "di")]
+    return lambda d: [action(d.slapd, d.uid(user)) for user in d.in_directory]
+
+
+def role_applied(role):
+    return lambda d: d.ctl("apply", "-", text=json.dumps({"grant": d.address("ada"), "role": role}))
+
+
+def restored_after(*steps):
+    """A backup, the steps, and then the removal and the restore of the local users."""
+    def step(d):
+        folder = os.path.join(d.admin.cluster.dir, f"backup-{d.number}")
+        with BACKUP_LOCK:
+            d.ctl("backup", folder, "--plain")
+            for before_removal in steps:
+                before_removal(d)
+            for user in d.local:
+                d.ctl("user", "remove", d.address(user))
+                d.ctl("restore", folder, "--user", d.address(user))
+    return step
+
+
+def links_redeem(d):
+    for user in d.local:
+        secret = d.ctl("user", "reset-link", d.address(user))["path"].rpartition("/")[2]
+        d.api().call("link redeem", secret=secret, password=NEW)
+
+
+def own_passwords_change(**choice):
+    def step(d):
+        for user in d.local:
+            code = {"code": login_code(d.admin, d.address(user))} if user == "ada" else {}
+            d.api().call("password change", address=d.address(user), current=PASSWORD, password=NEW, **choice, **code)
+    return step
+
+
+def second_factors_enroll(d):
+    for user in WITHOUT_ROLE:
+        enrolled(d.admin, d.address(user))
 
 
 def passwords_set(d):
-    for user in "ann", "al":
+    for user in d.local:
         d.ctl("user", "passwd", d.address(user), "--password-stdin", text=NEW + "\n")
 
 
@@ -48,7 +94,7 @@ def newer_login(d):
 
 
 def users_rename(d):
-    for user in "ann", "al":
+    for user in d.local:
         d.logins[user] = d.address(f"new-{user}")
         d.ctl("user", "rename", d.address(user), d.logins[user])
 
@@ -62,57 +108,96 @@ def outlive_clock_skew(d):
     wait_for(lambda: time.time() > d.created_s + 6, 60, "the clock stands still")
 
 
+class Loss(NamedTuple):
+    """An event, and the credentials that stop with it. All others must keep working. Those that are `paused` must work again after
+    `undo`. With a title, it is a row of the manual's table (access_table.py)."""
+    steps: list
+    stops: set
+    title: str = ""
+    undo: list = ()
+    paused: set = frozenset()
+    users: str = "all"  # whom it is for: "all", "local", or "directory", for which the domain has no local users but bob
+
+
 DIRECTORY_CHANGE = directory(lambda slapd, uid: slapd.set_password(uid, NEW))
 REMOVE = each("user", "remove", "@")
-# What happens, and the credentials that end with it. All others must keep working. Users who are added again get the same password.
+ADMINISTRATOR_AGAIN = each("role", "grant", "@", "administrator", users=["ada"])
+LOCKED_OUT = OWN | PERSONAL
+PAUSED_BY_LOCK = LOCKED_OUT - WEB - {"link"}
+NEW_PASSWORD = LOCAL | CONNECTIONS - DIRECTORY | LOCAL_WEB | {"link"}
+ENDED_BY_USER_RESTORE = CONNECTIONS - DIRECTORY | OAUTH | LOCAL_WEB | {"link"} | PERSONAL
+REVOKED = PERSONAL | PROGRAMS
+# Users who are added again get the same password.
 LOSSES = {
-    "nothing": ([], set()),
-    "sending suspended": ([each("user", "lock", "@", "--only-sending")], set()),
-    "lock": ([each("user", "lock", "@")], OWN),
-    "lock with mail refused": ([each("user", "lock", "@", "--refuse-mail")], OWN),
-    "lock, unlock": ([each("user", "lock", "@"), each("user", "unlock", "@")], CONNECTIONS | WEB | {"link"}),
-    "removal": ([REMOVE], OWN),
-    "address reused": ([REMOVE, outlive_clock_skew, lambda d: d.local_add("ann", "al"), Domain.sync],
-                       CONNECTIONS | APP | OAUTH | WEB | LINKS),
-    "rename": ([users_rename], OAUTH | CONNECTIONS - DIRECTORY),
-    "new password": ([passwords_set], LOCAL | CONNECTIONS - DIRECTORY | LOCAL_WEB | {"link"}),
-    "kick": ([each("session", "kick", "@")], CONNECTIONS | WEB),
-    "web logins removed": ([each("user", "web-login", "remove", "@")], WEB),
-    "app password removed": ([each("user", "app-password", "remove", "@", "Phone", users=["ann"])], APP),
-    "token removed": ([lambda d: d.ctl("token", "remove", f"made-{d.number}")], {"api token", "token stream"}),
-    "role revoked": ([each("role", "revoke", "@", users=["ann"])], LINKS | {"web stream"}),
-    "protocols off": ([each("user", "protocols", "@", *PROTOCOLS_OFF)], MAIL),
-    "other networks": ([each("user", "networks", "@", "--all", "192.0.2.0/24")], MAIL | WEB),
-    "own network": ([each("user", "networks", "@", "--all", "127.1.0.0/16")], set()),
-    "app passwords required": ([each("user", "app-password", "policy", "@", "required")], LOCAL | DIRECTORY),
-    "credentials revoked": ([each("user", "credentials", "revoke", "@")], APP | OAUTH | TOKENS | {"link for another user"}),
-    "secured": ([each("user", "secure", "@")], OWN | TOKENS),
-    "secured, unlock": ([each("user", "secure", "@"), DIRECTORY_CHANGE, each("user", "unlock", "@")], OWN | TOKENS),
+    "nothing": Loss([], set()),
+    "sending suspended": Loss([each("user", "lock", "@", "--only-sending")], set(), "`user lock --only-sending`"),
+    "lock": Loss([each("user", "lock", "@")], LOCKED_OUT, "`user lock`", [each("user", "unlock", "@")], PAUSED_BY_LOCK),
+    "lock with mail refused": Loss([each("user", "lock", "@", "--refuse-mail")], LOCKED_OUT),
+    "lock, unlock": Loss([each("user", "lock", "@"), each("user", "unlock", "@")], CONNECTIONS | WEB | {"link"}),
+    "entry of a directory user disabled": Loss([directory(Slapd.disable), Domain.sync], LOCKED_OUT - {"link"}, "Lock in the directory",
+                                               [directory(Slapd.enable), Domain.sync], PAUSED_BY_LOCK, "directory"),
+    "leave": Loss([each("user", "leave", "@")], LOCKED_OUT, "[`user leave`](leavers.md)", [each("user", "reinstate", "@")], PAUSED_BY_LOCK),
+    "domain suspended": Loss([domain("domain", "suspend", "@")], LOCKED_OUT | OTHERS - {"domain's auditor token"}, "Domain suspended",
+                             [domain("domain", "resume", "@")], PAUSED_BY_LOCK | OTHERS),
+    "removal": Loss([REMOVE], LOCKED_OUT, "Removal"),
+    "address reused": Loss([REMOVE, outlive_clock_skew, lambda d: d.local_add(*d.local), Domain.sync, ADMINISTRATOR_AGAIN],
+                           LOCKED_OUT - (LOCAL | DIRECTORY) | CONNECTIONS),
+    "user restored": Loss([outlive_clock_skew, restored_after()], ENDED_BY_USER_RESTORE, "Removal, and restore of the user", users="local"),
+    "user restored after a reset": Loss([outlive_clock_skew, restored_after(passwords_set)], ENDED_BY_USER_RESTORE | LOCAL | APP,
+                                        "Password reset, removal, and restore from an older backup", users="local"),
+    "role changed": Loss([each("role", "grant", "@", "auditor", users=["ann", "ada"])], PERSONAL | {"link", "web stream"},
+                         "Change or revocation of the role", [each("role", "revoke", "@", users=["ann"]), ADMINISTRATOR_AGAIN]),
+    "role revoked": Loss([each("role", "revoke", "@", users=["ada"])], PERSONAL | {"web stream"}, undo=[ADMINISTRATOR_AGAIN]),
+    "role revoked by apply": Loss([role_applied("none")], PERSONAL | {"web stream"}, undo=[role_applied("administrator")]),
+    "same role granted": Loss([ADMINISTRATOR_AGAIN], set()),
+    "new password": Loss([passwords_set], NEW_PASSWORD | APP, "Password reset by an operator", users="local"),
+    "reset link": Loss([links_redeem], NEW_PASSWORD | APP, "Password reset by a link", users="local"),
+    "own password": Loss([own_passwords_change()], NEW_PASSWORD, "The user changes the password, and keeps the devices", users="local"),
+    "own password and devices": Loss([own_passwords_change(app_passwords="revoke")], NEW_PASSWORD | APP,
+                                     "The user changes the password, and signs the devices out", users="local"),
+    "new password of a directory user": Loss([DIRECTORY_CHANGE, Domain.sync], LOCAL | DIRECTORY | WEB, "New password in the directory",
+                                             users="directory"),
+    "rename": Loss([users_rename], OAUTH | CONNECTIONS - DIRECTORY, "Rename", users="local"),
+    "kick": Loss([each("session", "kick", "@")], CONNECTIONS | WEB, "`session kick`"),
+    "web logins removed": Loss([each("user", "web-login", "remove", "@")], WEB),
+    "app password removed": Loss([each("user", "app-password", "remove", "@", "Phone", users=["ann"])], APP),
+    "token removed": Loss([lambda d: d.ctl("token", "remove", f"made-{d.number}")], {"api token", "token stream", "link of a token"}),
+    "protocols off": Loss([each("user", "protocols", "@", *PROTOCOLS_OFF)], MAIL, "Protocol turned off, for that protocol",
+                          [each("user", "protocols", "@", *PROTOCOLS_ON)], MAIL),
+    "other networks": Loss([each("user", "networks", "@", "--all", "192.0.2.0/24")], OWN | TOKENS,
+                           "[Limit to networks](login-networks.md), from other networks",
+                           [each("user", "networks", "@", "--all", "any")], OWN | TOKENS),
+    "own network": Loss([each("user", "networks", "@", "--all", "127.1.0.0/16")], set()),
+    "app passwords required": Loss([each("user", "app-password", "policy", "@", "required")], LOCAL | DIRECTORY, "App passwords required",
+                                   [each("user", "app-password", "policy", "@", "optional")], LOCAL | DIRECTORY),
+    "second factor": Loss([second_factors_enroll], LOCAL | DIRECTORY | {"web login", "directory web login"},
+                          "[Second factor](web-logins.md#second-factor-totp) turned on",
+                          [each("user", "totp", "remove", "@", users=WITHOUT_ROLE)], LOCAL | DIRECTORY),
+    "provider removed": Loss([domain("oidc", "remove", "@")], OAUTH | {"sso web login"}, "OpenID provider removed"),
+    "directory of all users removed": Loss([domain("directory", "remove", "@")], LOCAL | DIRECTORY | WEB, "Directory removed",
+                                           users="directory"),
+    "credentials revoked": Loss([each("user", "credentials", "revoke", "@")], APP | OAUTH | REVOKED, "`user credentials revoke`"),
+    "secured": Loss([each("user", "secure", "@")], OWN | REVOKED, "`user secure`", [each("user", "unlock", "@")], DIRECTORY),
+    "secured, unlock": Loss([each("user", "secure", "@"), DIRECTORY_CHANGE, each("user", "unlock", "@")], OWN | REVOKED),
 
-    "entry disabled": ([directory(Slapd.disable), Domain.sync], DIRECTORY | {"directory web login"}),
-    "entry deleted": ([directory(lambda slapd, uid: slapd.delete(slapd.dn(uid))), Domain.sync], DIRECTORY | {"directory web login"}),
-    "new directory password, sync": ([DIRECTORY_CHANGE, Domain.sync], DIRECTORY | {"directory web login"}),
-    "new directory password, login": ([DIRECTORY_CHANGE, newer_login], DIRECTORY | {"directory web login"}),
+    "entry disabled": Loss([directory(Slapd.disable), Domain.sync], DIRECTORY | {"directory web login"}),
+    "entry deleted": Loss([directory(lambda slapd, uid: slapd.delete(slapd.dn(uid))), Domain.sync], DIRECTORY | {"directory web login"}),
+    "new directory password, sync": Loss([DIRECTORY_CHANGE, Domain.sync], DIRECTORY | {"directory web login"}),
+    "new directory password, login": Loss([DIRECTORY_CHANGE, newer_login], DIRECTORY | {"directory web login"}),
+    "directory removed": Loss([domain("directory", "remove", "@")], DIRECTORY | {"directory web login"}),
 
-    "domain suspended": ([domain("domain", "suspend", "@")], OWN | OTHERS - {"domain's auditor token"}),
-    "domain suspended, resumed": ([domain("domain", "suspend", "@"), lambda d: connections_end(d), domain("domain", "resume", "@")],
-                                  CONNECTIONS | WEB | LINKS),
-    "domain's protocols off": ([domain("domain", "protocols", "@", *PROTOCOLS_OFF)], MAIL | {"bystander"}),
-    "domain's mail networks": ([domain("domain", "networks", "@", "--all", "::/0", "--web", "any")], MAIL | {"bystander"}),
-    "domain requires app passwords": ([domain("user", "app-password", "policy", "@", "required")], LOCAL | DIRECTORY | {"bystander"}),
+    "domain's protocols off": Loss([domain("domain", "protocols", "@", *PROTOCOLS_OFF)], MAIL | {"bystander"}),
+    "domain's mail networks": Loss([domain("domain", "networks", "@", "--all", "::/0", "--web", "any")], MAIL | {"bystander"}),
+    "domain requires app passwords": Loss([domain("user", "app-password", "policy", "@", "required")], LOCAL | DIRECTORY | {"bystander"}),
     # A login without a second factor stays, but only to enroll one.
-    "domain requires a second factor": ([domain("user", "totp", "policy", "@", "all")], LOCAL | DIRECTORY | {"bystander", "web stream"}),
-    "provider removed": ([domain("oidc", "remove", "@")], OAUTH | {"sso web login"}),
-    "directory removed": ([domain("directory", "remove", "@")], DIRECTORY | {"directory web login"}),
-    "domain renamed": ([domain_rename], set()),
-    "domain name reused": ([each("user", "remove", "@", users=[*USERS, "bob"]), domain("domain", "remove", "@"), outlive_clock_skew,
-                            Domain.create], CONNECTIONS | APP | OAUTH | WEB | LINKS | {"domain's api token", "domain's auditor token"}),
+    "domain requires a second factor": Loss([domain("user", "totp", "policy", "@", "all")], LOCAL | DIRECTORY | {"bystander"}),
+    "domain renamed": Loss([domain_rename], set()),
+    "domain name reused": Loss([each("user", "remove", "@", users=[*USERS, "bob"]), domain("domain", "remove", "@"), outlive_clock_skew,
+                                Domain.create],
+                               LOCKED_OUT - (LOCAL | DIRECTORY) | CONNECTIONS | {"domain's api token", "domain's auditor token"}),
 }
-
-
-def connections_end(d):
-    """Nodes check connections shortly after a change, so a suspension must last until then."""
-    wait_for(lambda: not any(held.is_open() for held in d.held.values() if isinstance(held, Connection)), 60, "a connection stays open")
+# The scenario runs it last, as it ends the cluster.
+CLUSTER_RESTORE = Loss([], WEB | LINKS, "Restore of the cluster")
 
 
 def stays(held, expected, patience_s):
@@ -136,12 +221,19 @@ def mismatches(d, ended, only=None, patience_s=30):
     return [(name, node.name) for (name, node), result in works.items() if result == (name in ended)]
 
 
-def row(nodes, slapd, provider, loss, **options):
+def row(nodes, slapd, provider, name, **options):
     """Returns a text for each wrong cell."""
-    steps, ended = LOSSES[loss]
-    with contextlib.closing(Domain(nodes, slapd, provider)) as d:
+    loss, wrong = LOSSES[name], []
+    with contextlib.closing(Domain(nodes, slapd, provider, all_in_directory=loss.users == "directory")) as d:
+        def try_after(steps, when, stopped):
+            for step in steps:
+                step(d)
+            wrong.extend(f"{when}: {credential} {'still works' if credential in stopped else 'has stopped'} on {node}"
+                         for credential, node in mismatches(d, stopped, **options))
+
         d.credentials_issue()
-        for step in steps:
-            step(d)
-        wrong = mismatches(d, ended, **options)
-    return [f"{loss}: {name} {'still works' if name in ended else 'has ended'} on {node}" for name, node in wrong]
+        try_after(loss.steps, name, loss.stops)
+        if loss.undo:
+            d.close()
+            try_after(loss.undo, f"{name}, undone", (loss.stops - loss.paused) & set(d.probes))
+    return wrong

@@ -1,7 +1,7 @@
 """A domain whose users hold every kind of credential, and a probe for each kind that says whether it works on a node.
 
-ann (local, an administrator) and dee (directory) have logged in and hold the credentials. al and di are like them, but have
-never logged in, so that no cache knows their passwords. bob is a bystander."""
+ann (local) and dee (directory) have logged in and hold the credentials. al and di are like them, but have never logged in, so that
+no cache knows their passwords. ada is an administrator, and has made API tokens and links. bob is a bystander."""
 import base64
 import contextlib
 import http.client
@@ -25,6 +25,7 @@ from support.web_sso import begin, finish
 PROTOCOLS = [("imaps", "a AUTHENTICATE {} {}", "a NOOP", "a OK"), ("submissions", "AUTH {} {}", "NOOP", "2"),
              ("pop3s", "AUTH {} {}", "NOOP", "+OK"), ("sieve", 'AUTHENTICATE "{}" "{}"', "NOOP", "OK")]
 TEMPORARY = ("UNAVAILABLE", "454 ", "SYS/TEMP", "TRYLATER")
+USERS = ("ann", "al", "ada", "dee", "di")
 STREAM_EVENTS = 30  # after which a health stream ends by itself
 
 
@@ -153,16 +154,18 @@ class Domain:
     node. `logins` maps a user to the name with which they log in."""
     numbers = itertools.count(1)
 
-    def __init__(self, nodes, slapd, provider):
-        self.number = next(self.numbers)
+    def __init__(self, nodes, slapd, provider, all_in_directory=False):
+        """all_in_directory: ann, al and ada are directory users too."""
+        self.number, self.local = next(self.numbers), () if all_in_directory else ("ann", "al", "ada")
         self.nodes, self.slapd, self.provider = nodes, slapd, provider
         self.name, self.source = f"d{self.number}.example", f"127.1.{self.number}.1"  # a network of its own for login throttling
         self.admin = nodes[self.number % len(nodes)]
-        self.logins = {user: self.address(user) for user in ("ann", "al", "dee", "di", "bob")}
+        self.logins = {user: self.address(user) for user in (*USERS, "bob")}
         self.probes, self.held = {}, {}
-        self.directory_add("dee", "di")
+        self.in_directory = [user for user in USERS if user not in self.local]
+        self.directory_add(*self.in_directory)
         self.create()
-        self.ctl("role", "grant", self.address("ann"), "administrator")
+        self.ctl("role", "grant", self.address("ada"), "administrator")
         self.created_s = self.ctl("user", "show", self.address("ann"))["created_ms"] // 1000
 
     def address(self, user):
@@ -183,11 +186,11 @@ class Domain:
             self.ctl("user", "add", self.address(user), "--password-stdin", text=PASSWORD + "\n")
 
     def sync(self):
-        self.ctl("directory", "sync", self.name, "--allow-removals", "2")
+        self.ctl("directory", "sync", self.name, "--allow-removals", "5")
 
     def create(self):
         self.ctl("domain", "add", self.name)
-        self.local_add("ann", "al", "bob")
+        self.local_add(*self.local, "bob")
         self.slapd.configure(self.admin, self.name, "--sync-interval", "0", "--server-timeout", "30", "--cache-time", "3600",
                              "--user-filter", f"(ou={self.name})")
         self.sync()
@@ -226,21 +229,26 @@ class Domain:
             return status == 200
         return probe
 
-    def link_probe(self, link):
-        api = self.api()
+    def link_probe(self, link, network=1):
+        """Invalid links are throttled by network."""
+        api = Api(self.admin, source=f"127.{network}.{self.number}.1")
         method, path, body, _ = api.encode("link show", {"secret": link["path"].rpartition("/")[2]})
-        return self.request_probe(api, method, path.removeprefix(PREFIX), body, (404,))
+        return self.request_probe(api, method, path.removeprefix(PREFIX), body, (403, 404))
 
     def domain_probe(self, api):
         """A token whose domain is gone is still known, but reaches nothing."""
         return lambda node: self.request_probe(api, path=f"/users/{self.logins['bob']}", refusals=(401, 403))(node)
 
     def credentials_issue(self):
-        ann, web = self.address("ann"), self.web_login("ann")
+        ann, web, guests = self.address("ann"), self.web_login("ada"), f"guests.{self.number}.example"
+        self.ctl("domain", "add", guests)
         app_password = self.ctl("user", "app-password", "add", ann, "Phone")["password"]
         # A token may be a few seconds older than a new account.
         used, unused = (self.provider.token(ann, self.created_s - 1) for _ in range(2))
         token = self.api(web.call("token add", name=f"made-{self.number}")["token"])
+        converted = self.api(web.call("token add", name=f"converted-{self.number}")["token"])
+        self.ctl("token", "set", f"converted-{self.number}", "--program")
+        program = self.api(web.call("token add", name=f"program-{self.number}", program=True)["token"])
         self.probes = {
             "password": self.login_probe("al", PASSWORD),
             "cached password": self.login_probe("ann", PASSWORD),
@@ -250,16 +258,21 @@ class Domain:
             "oauth token": self.login_probe("ann", unused),
             "cached oauth token": self.login_probe("ann", used),
             "oauth token without a name": self.login_probe(None, unused),
-            "web login": self.request_probe(web),
+            "web login": self.request_probe(self.web_login("ann")),
             "directory web login": self.request_probe(self.web_login("dee")),
             "sso web login": self.request_probe(self.provider.web_login(self.api(), ann)),
             "api token": self.request_probe(token),
             "api token of a token": self.request_probe(self.api(token.call("token add", name=f"child-{self.number}")["token"])),
+            "program's token": self.request_probe(program),
+            "token of a program's token": self.request_probe(self.api(program.call("token add", name=f"job-{self.number}")["token"])),
+            "converted token": self.request_probe(converted),
             "domain's api token": self.domain_probe(self.api(self.ctl("token", "add", self.name, "--domain", self.name)["token"])),
             "domain's auditor token": self.domain_probe(self.api(
                 self.ctl("token", "add", f"billing-{self.number}", "--domain", self.name, "--role", "auditor")["token"])),
-            "link": self.link_probe(self.ctl("user", "reset-link", ann)),
-            "link for another user": self.link_probe(web.call("user reset-link", address=self.address("bob"))),
+            **({"link": self.link_probe(self.ctl("user", "reset-link", ann))} if self.local else {}),
+            "link for another user": self.link_probe(web.call("user invite", address=f"first@{guests}"), 2),
+            "link of a token": self.link_probe(token.call("user invite", address=f"second@{guests}"), 3),
+            "link of a program's token": self.link_probe(program.call("user invite", address=f"third@{guests}"), 4),
             "bystander": self.login_probe("bob", PASSWORD),
         }
         for node in self.nodes:
@@ -272,3 +285,4 @@ class Domain:
     def close(self):
         for held in self.held.values():
             held.close()
+        self.held = {}
