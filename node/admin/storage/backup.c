@@ -102,6 +102,10 @@ static void list_work(struct flow *f)
     json_t *rows = json_array();
     f->status = backup_points(&f->place.place, point_add, rows, &f->e);
     f->answer = json_pack("{s:o}", "points", rows);
+    struct backup_directory d;
+    const char *folder = f->destination.folder;
+    if (folder && backup_directory_read(folder, &d, NULL) == 0 && d.is_encrypted && d.has_plain_points)
+        flow_note(f, json_sprintf(BACKUP_PLAIN_LEFT ".", folder));
 }
 
 /* The next backup reuses the files of the newest restore point, so the cluster remembers whether they are intact. */

@@ -84,18 +84,22 @@ int plain_backups_run(struct background_job *job)
 {
     json_t *all = backup_record_get(job->services, BACKUP_DIRECTORIES);
     const json_t *entry;
-    struct backup_directory found;
     for (size_t i = 0; (entry = json_array_get(all, i)); i++) {
-        const char *folder = json_get_text(entry, "folder");
-        if (strcmp(json_get_text(entry, "node"), job->state) != 0 || json_get_bool(entry, "encrypted") ||
-            json_get_bool(entry, "plain_chosen") || backup_directory_read(folder, &found, nullptr) != 0 ||
-            !found.is_plain || found.plain_is_chosen)
+        const struct backup_destination d = {json_get_text(entry, "node"), json_get_text(entry, "folder")};
+        const bool is_decided = json_get_bool(entry, "encrypted") || json_get_bool(entry, "plain_chosen");
+        const bool had_plain_points = json_get_bool(entry, "plain_left");
+        struct backup_directory found;
+        if (strcmp(d.node, job->state) != 0 || (is_decided && !had_plain_points) ||
+            backup_directory_read(d.folder, &found, nullptr) != 0)
             continue;
-        member_problems_add(&job->problems, "backup-not-encrypted",
-                            "the backup in %.200s is not encrypted: back up to it with --key-to FILE to encrypt it, or "
-                            "with --plain to keep it so",
-                            folder);
-        break;
+        if (had_plain_points && !found.has_plain_points)
+            (void)backup_directory_flag_set(job->services, &d, "plain_left", false, nullptr); /* the next run retries */
+        if (found.is_plain && !found.plain_is_chosen && !job->problems.codes[0])
+            member_problems_add(
+                &job->problems, "backup-not-encrypted",
+                "the backup in %.200s is not encrypted: back up to it with --key-to FILE to encrypt it, "
+                "or with --plain to keep it so",
+                d.folder);
     }
     json_decref(all);
     return 0;
@@ -107,11 +111,11 @@ void plain_backups_notices(const struct services *s, json_t *notices)
     const json_t *entry;
     for (size_t i = 0; (entry = json_array_get(all, i)); i++) {
         const char *node = json_get_text(entry, "node");
-        if (json_get_bool(entry, "plain_left"))
-            json_array_append_new(
-                notices, json_pack("{s:s, s:[s], s:o}", "code", "backup-plain-points", "nodes", node, "text",
-                                   json_sprintf("%s: " BACKUP_PLAIN_LEFT ". The next backup then ends this notice",
-                                                node, json_get_text(entry, "folder"))));
+        if (!json_get_bool(entry, "plain_left") || !backup_node_is_member(s, entry))
+            continue;
+        json_t *text = json_sprintf("%s: " BACKUP_PLAIN_LEFT, node, json_get_text(entry, "folder"));
+        json_array_append_new(
+            notices, json_pack("{s:s, s:[s], s:o}", "code", "backup-plain-points", "nodes", node, "text", text));
     }
     json_decref(all);
 }

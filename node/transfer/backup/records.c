@@ -202,20 +202,27 @@ void backup_run_record(struct services *s, const struct backup_destination *d, c
         log_event(LOG_WARN, "backup not recorded", LOG_S("point", r->name), LOG_S("why", why.text));
 }
 
-/* A directory that is not on record is a copy, which no run will repair. */
-static int directory_suspect(struct services *s, const struct backup_destination *d, bool suspect, struct err_detail *e)
+int backup_directory_flag_set(struct services *s, const struct backup_destination *d, const char *flag, bool value,
+                              struct err_detail *e)
 {
     json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
     json_t *entry = json_array_get(all, directory_index(all, d));
-    int rc = 0;
-    if (entry && json_get_bool(entry, "suspect") != suspect) {
-        json_object_set_new(entry, "suspect", json_boolean(suspect));
+    int rc = entry ? 0 : ERR_NOTFOUND;
+    if (entry && json_get_bool(entry, flag) != value) {
+        json_object_set_new(entry, flag, json_boolean(value));
         rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
     }
-    if (rc == 0 && entry && suspect)
-        rc = damage_record(s, d, "a drill or a verification found files missing or corrupt", e);
     json_decref(all);
     return rc;
+}
+
+/* A directory that is not on record is a copy, which no run will repair. */
+static int directory_suspect(struct services *s, const struct backup_destination *d, bool suspect, struct err_detail *e)
+{
+    const int rc = backup_directory_flag_set(s, d, "suspect", suspect, e);
+    if (rc == 0 && suspect)
+        return damage_record(s, d, "a drill or a verification found files missing or corrupt", e);
+    return rc == ERR_NOTFOUND ? 0 : rc;
 }
 
 static int bucket_suspect(struct services *s, bool suspect, struct err_detail *e)
@@ -266,7 +273,7 @@ static bool member_match(void *arg, const struct store_member *m)
     return !search->found;
 }
 
-static bool node_is_member(const struct services *s, const json_t *record)
+bool backup_node_is_member(const struct services *s, const json_t *record)
 {
     struct store_view *v;
     struct member_search search = {.record = record};
@@ -285,14 +292,14 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct m
     const json_t *newest = json_array_get(directories, 0);
     const char *folder = json_get_string(drill, "folder");
     const int64_t overdue_ms = backup_directory_overdue_hours(s) * 3600 * 1000;
-    if (json_get_string(drill, "error") && (folder ? node_is_member(s, drill) : has_bucket))
+    if (json_get_string(drill, "error") && (folder ? backup_node_is_member(s, drill) : has_bucket))
         member_problems_add(out, PROBLEM_BACKUP_DRILL,
                             "the last restore drill failed (%s on %s): see mailctl backup status",
                             folder ? folder : "the bucket", json_get_text(drill, "node"));
-    else if (damage && node_is_member(s, damage))
+    else if (damage && backup_node_is_member(s, damage))
         member_problems_add(out, PROBLEM_BACKUP_DIRECTORY, "the backup directory on %s was damaged: %s",
                             json_get_string(damage, "node"), json_get_text(damage, "folder"));
-    if (newest && !node_is_member(s, newest))
+    if (newest && !backup_node_is_member(s, newest))
         member_problems_add(out, PROBLEM_BACKUP_NODE,
                             "the newest backup is on %s, which was removed or replaced: back up on another node",
                             json_get_string(newest, "node"));

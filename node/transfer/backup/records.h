@@ -37,6 +37,11 @@ bool backup_records_are_active(const struct services *s);
 
 /* A new reference to the directory's entry in BACKUP_DIRECTORIES, or NULL. d->folder NULL: the node's most recent one. */
 json_t *backup_directory_get(const struct services *s, const struct backup_destination *d);
+/* Changes a boolean member of that entry. ERR_NOTFOUND, without a text: there is no entry. */
+int backup_directory_flag_set(struct services *s, const struct backup_destination *d, const char *flag, bool value,
+                              struct err_detail *e);
+/* Is the node that an entry or another record names still in the cluster? */
+bool backup_node_is_member(const struct services *s, const json_t *record);
 /* Without a bucket, a backup.every_hours above 24 declares how often a directory is backed up. The hours after which such a backup
  * is overdue; 0: it is daily, or there is no such declaration. */
 int64_t backup_directory_overdue_hours(const struct services *s);

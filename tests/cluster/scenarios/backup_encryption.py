@@ -96,6 +96,7 @@ def plain_directories(t):
     before = os.path.join(nightly, "before-encryption")
     check(result["encrypted"] and not result["points_vanished"] and before in str(result["notes"]), result)
     check(len(ask(node, "backup", "list", before)["points"]) == 2 and verify(node, before)["messages"] == 1, "plain points are lost")
+    check(before in str(ask(node, "backup", "list", nightly)["notes"]), "backup list hides the plain points")
     wait_reports(node, NOTICE)
 
     upgrading.roll_back(cluster)
@@ -108,7 +109,6 @@ def plain_directories(t):
     for folder in nightly, keyless:
         check(names_user(folder, user), "the plain points are gone")
         shutil.rmtree(os.path.join(folder, "before-encryption"))
-        backup(node, folder)
         check(not names_user(folder, user), "an encrypted directory has plain data")
     wait_reports(node)
     check(counts(restored_node(cluster, nightly), user) == {"INBOX": 1}, "the mail is not restored")
