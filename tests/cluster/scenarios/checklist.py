@@ -168,14 +168,14 @@ def directory_backups(t):
     clock = Clock(t.folder("clock"), t.preset)
     node = t.cluster(nodes=1, env=clock.env).nodes[0]
     inside, outside = os.path.join(node.data, "backup"), node.data + "-backup"
-    node.ctl("backup", "run", inside, "--drill")
+    node.ctl("backup", "run", inside, "--plain", "--drill")
     expect(node, "backup", "todo", "mailctl backup set", "inside its node's data directory")
-    node.ctl("backup", "run", outside)
+    node.ctl("backup", "run", outside, "--plain")
     clock.advance(DAY)
     wait_for(lambda: json.loads(node.ctl("backup", "status", "--json").stdout)["backup_age_ms"] >= DAY * 1000, 60, "time does not advance")
-    node.ctl("backup", "run", inside)
+    node.ctl("backup", "run", inside, "--plain")
     expect(node, "backup", "todo", "systemctl enable --now merlion-backup.timer", outside)
-    node.ctl("backup", "run", outside)
+    node.ctl("backup", "run", outside, "--plain")
     expect(node, "backup", "done")
     clock.advance(7 * DAY)
     expect(node, "backup", "todo", "", "set backup.every_hours to 168")
@@ -184,13 +184,13 @@ def directory_backups(t):
     clock.advance(4 * DAY)
     wait_problem(node, "backup-stale")
     expect(node, "backup", "todo", "", "have stopped")
-    node.ctl("backup", "run", outside)
+    node.ctl("backup", "run", outside, "--plain")
     expect(node, "backup", "done")
 
 
 def backup(t, node):
     expect(node, "backup", "todo", "mailctl backup set")
-    node.ctl("backup", t.folder("backup"))
+    node.ctl("backup", t.folder("backup"), "--plain")
     expect(node, "backup", "todo", "mailctl backup drill")
     node.ctl("backup", "drill")
     expect(node, "backup", "todo", "systemctl enable --now merlion-backup.timer", "only one day")

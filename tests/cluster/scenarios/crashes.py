@@ -172,7 +172,7 @@ def imported(w):
     for subject in "b", "Re: a":
         Imap(node, user).append("INBOX", message(subject[0], "koi8-r", subject))
     backup = w.t.folder("backup")
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
     node.ctl("restore", backup, "--user", user, "--message", "<b@remote.example>")
 
     def orders():

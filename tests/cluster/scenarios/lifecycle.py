@@ -179,7 +179,7 @@ def reports(t, node):
             f"identity set {ann} {ann} --bcc {FAR}", f"push-subscription add {ann} tablet"}
     rows = boss.call("audit", who=ann)["commands"]
     same(acts - {r["command"] for r in rows if r["outcome"] == "done" and r["client"].startswith("127.")}, set(), f"missing in {rows}")
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
     same({(r["kind"], r["name"], r["value"]) for r in account.secure()["removed"]},
          {("sender-rule", "bank.example", "block"), ("sender-rule", "it.example", "block"), ("mailbox-rights", BOB, ""),
           ("mailbox-rights", CY, "Sent"), ("push-subscription", "tablet", ""), ("signature", ann, "Pay here"),
@@ -238,7 +238,7 @@ def successor(node):
 
 def recreate(t, node, *users):
     backup = os.path.join(t.folder(users[0].split("@")[0]), "backup")
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
     for user in users:
         node.ctl("user", "remove", user, "--yes")
     for user in users:

@@ -51,7 +51,7 @@ def removal(t, node):
     effects = {e["code"]: e["names"] for e in ask(node, "user", "remove", ANN, "--preview")["effects"]}
     equal((effects["alias-emptied"], effects["list-closed"]), ([OWN], [PAYROLL]))
     folder = os.path.join(t.dir, "backup")
-    node.ctl("backup", folder)
+    node.ctl("backup", folder, "--plain")
 
     equal(ask(node, "user", "remove", ANN, "--yes")["references"], found)
     equal([aliases(node)[PAYROLL][key] for key in ("targets", "senders", "send_as")], [[BOB], ["none"], ["none"]])

@@ -70,7 +70,7 @@ def user_rename(w):
     w.set("journal.to", journal)
     w.set("journal.of", DOMAIN)
     backup = os.path.join(w.cluster.dir, "backup")
-    w.ctl("backup", backup)
+    w.ctl("backup", backup, "--plain")
     session = Imap(w.cluster.nodes[1], ann)
     before = session.fetch_all("INBOX")
 
@@ -216,7 +216,7 @@ def domain_rename(w):
     w.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
     w.ctl("domain", "add", DOMAIN, "--catch-all", f"u0@{DOMAIN}")
     backup = os.path.join(w.cluster.dir, "before-domain-rename")
-    w.ctl("backup", backup)
+    w.ctl("backup", backup, "--plain")
     sent = set()
     for _ in range(3):
         resumed, names = interrupted_rename(w, DOMAIN, NEW)

@@ -150,7 +150,7 @@ def restores(t, cluster):
     node, backup = cluster.nodes[0], t.folder("backup")
     ann, bob = enrolled(node, ANN), enrolled(node, BOB)
     totp(node, "verify", ANN, ann.recovery[0])
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
     node.ctl("user", "remove", BOB, "--yes")
     node.ctl("restore", backup, "--user", BOB)
     node.ctl("user", "rename", BOB, "robert@example.org")
