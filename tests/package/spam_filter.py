@@ -103,7 +103,8 @@ def virus_filter_added(operator):
              lambda: f"without official signatures: {m.output('mailctl status')}")
     limits = r"grep -E '^(MaxScanSize|AlertExceedsMax) ' /etc/clamav/clamd.conf"
     check(m.output(limits) == ["MaxScanSize 400M", "AlertExceedsMax true"], f"clamd.conf has {m.output(limits)}")
-    m.feed(f"cp {CONF} /run/maild.conf && cat >>{CONF} && systemctl restart maild && cp /run/maild.conf {CONF}", "[limits]\nmessage_size_mb = 60\n")
+    m.feed(f"cp {CONF} /run/maild.conf && cat >>{CONF} && systemctl restart maild && cp /run/maild.conf {CONF}",
+           "[limits]\nmessage_size_mb = 60\n")
     check("MaxScanSize 480M" in m.output(limits), f"clamd's limits do not follow message_size_mb: {m.output(limits)}")
     m.feed("systemctl restart maild", "")
     m.feed("systemctl kill --signal=KILL clamav-daemon", "")
