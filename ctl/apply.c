@@ -35,6 +35,7 @@ struct talk {
     json_t *notes;              /* about what was ignored or assumed in the file */
     FILE *passwords;            /* with --server: where generated passwords go */
     size_t skipped;             /* lines, with --skip-invalid */
+    json_int_t withheld;        /* changes that would give access back */
     bool passwords_seen, passwords_failed;
 };
 
@@ -265,17 +266,22 @@ static enum ctl_exit answer_show(struct talk *t, const char *what, json_int_t n)
             json_object_set(all, "notes", t->notes);
         if (t->skipped > 0)
             json_object_set_new(all, "skipped", json_integer((json_int_t)t->skipped));
+        if (t->withheld > 0)
+            json_object_set_new(all, "withheld", json_integer(t->withheld));
         char *text = json_dumps(all, JSON_INDENT(2));
         ctl_print_escaped(stdout, slice_str(text ? text : "null"));
         putchar('\n');
         free(text);
         json_decref(all);
-    } else if (n == 0 && t->skipped == 0) {
+    } else if (n == 0 && t->skipped == 0 && t->withheld == 0) {
         puts("Nothing to change: the cluster already matches the file.");
     } else {
         printf("%lld change%s %s.\n", (long long)n, n == 1 ? "" : "s", strcmp(what, "made") == 0 ? "made" : "to make");
         if (t->skipped > 0)
             printf("%zu invalid line%s skipped.\n", t->skipped, t->skipped == 1 ? "" : "s");
+        if (t->withheld > 0)
+            printf("%lld withheld, because a file does not give access back without mailctl apply --restore-access.\n",
+                   (long long)t->withheld);
     }
     return fflush(stdout) == 0 && t->skipped == 0 ? CTL_OK : CTL_FAILED;
 }
@@ -347,6 +353,7 @@ static enum ctl_exit planned(struct talk *t)
         return ctl_fail(t->o, ERR_TIMEOUT, "the cluster matches the file, but a second zone has not confirmed that",
                         "Repeat the command later. See: mailctl status");
     kept_passwords_note(t);
+    t->withheld = number(t, "withheld");
     char *question = asked ? mem_strdup(asked) : NULL;
     json_t *preview = json_incref(json_object_get(t->answer.data, "preview"));
     bool good = lines_take(t, t->o->json ? NULL : stdout);
@@ -364,7 +371,7 @@ static enum ctl_exit planned(struct talk *t)
 
 static json_t *plan(const struct talk *t)
 {
-    static const char *const names[] = {"prune", "prune_users"};
+    static const char *const names[] = {"prune", "prune_users", "restore_access"};
     json_t *args = step(t, "plan");
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)

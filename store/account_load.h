@@ -23,6 +23,8 @@ struct load_target {
     int (*bodies_end)(struct load_target *t, bool committed);
     /* Checks a PUT into an existing room, and makes it conditional. Reports a conflict to the operator. */
     int (*booking_check)(struct load_target *t, Merlion__DavChange *put, bool *is_taken_r);
+    /* Tells the operator what is left out because it has been revoked since (store/revocations.h). May be NULL. */
+    void (*withheld)(struct load_target *t, const char *what, struct slice name);
 };
 
 /* Each load adds to it. */
@@ -43,6 +45,7 @@ struct account_load {
     /* The account is created from this stream. An existing one gets only mail, and the settings of the mailboxes that are created
      * for it: anything else may have been removed on purpose, for example after a break-in. */
     bool is_new;
+    bool was_secured;   /* its credentials were revoked between the source and its removal */
     bool with_scripts;  /* an existing account also gets its missing Sieve scripts, inactive */
     bool with_dav;      /* and its missing calendars and contacts, without shares */
     bool some_messages; /* a mailbox is created only if it gets a message */
@@ -76,6 +79,10 @@ int load_commit_swept(struct account_load *l, const Merlion__Command *c, uint64_
     (&(Merlion__Command){.base = PROTOBUF_C_MESSAGE_INIT(&merlion__command__descriptor),                               \
                          .op_case = MERLION__COMMAND__OP_##KIND,                                                       \
                          .member = (op)})
+/* Reports something to load_target.withheld. name may be empty. */
+void load_withhold(struct account_load *l, const char *what, struct slice name);
+/* Whether the account `owner` has revoked this grant, which is then reported. The view must be open. */
+bool load_is_revoked(struct account_load *l, uint64_t owner, uint64_t digest, const char *what, struct slice name);
 /* Returns ERR_PROTOCOL. */
 int load_reject(struct account_load *l, struct stream_record record);
 

@@ -4,6 +4,7 @@
 #include "store/account/stream.h"
 #include "store/dav_restore.h"
 #include "store/meetings.h"
+#include "store/revocations.h"
 #include "store/tables/dav_schema.h"
 
 struct opened {
@@ -218,6 +219,9 @@ static int grant_load(struct account_load *l, const struct grant *g)
     struct store_account grantee;
     if (!l->is_new || store_view_format(l->view) < STORE_FORMAT_DAV || account_ref_find(l->view, &g->owner, &owner) ||
         account_ref_find(l->view, &g->grantee, &grantee) || stream_is_secured_since(l->view, owner.id, g->secured))
+        return 0;
+    if (load_is_revoked(l, owner.id, grant_digest_to("dav", grantee.address, checksum64(g->collection.name) + g->level),
+                        "the share of the calendar or address book", g->collection.name))
         return 0;
     char name[IDENTITY_TEXT_SIZE];
     struct slice identity;

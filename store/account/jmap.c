@@ -80,6 +80,10 @@ static int identity_load(struct account_load *l, const struct identity *identity
     struct identity_walk loaded = {0};
     if (!load_view(l))
         return ERR_UNAVAILABLE;
+    if (l->was_secured) { /* it may have a thief's Bcc or Reply-To */
+        load_withhold(l, "a JMAP identity", SLICE_LITERAL(""));
+        return 0;
+    }
     store_object_each(l->view, l->account, EMAIL_TYPE_IDENTITY, 0, identity_visit, &loaded);
     if (identity->id == 0 && identity->number <= loaded.numbered)
         return 0;

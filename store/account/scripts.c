@@ -1,10 +1,12 @@
 /* Account part: Sieve scripts, the forward, the vacation reply, and the keys that suppress repeated replies. */
+#include "base/split.h"
 #include "store/account/part.h"
 #include "store/account/sections.h"
 #include "store/account/stream.h"
 #include "store/apply/sieve_state.h"
 #include "store/attributes.h"
 #include "store/check/scrub.h"
+#include "store/revocations.h"
 #include "store/secured.h"
 
 #include <stdio.h>
@@ -96,7 +98,10 @@ static int script_load(struct account_load *l, const struct stream_script *s)
     op.owner = &owner;
     op.name = script_name(l, v, s);
     op.text = command_bytes(s->text);
-    op.role = (Merlion__ScriptRole)(l->is_new && s->active ? SCRIPT_ACTIVE : SCRIPT_INACTIVE);
+    const bool activates =
+        l->is_new && s->active &&
+        !load_is_revoked(l, l->account, grant_digest("script", s->text), "the activation of the Sieve script", s->name);
+    op.role = (Merlion__ScriptRole)(activates ? SCRIPT_ACTIVE : SCRIPT_INACTIVE);
     op.only_if_absent = true;
     int rc = commit_if_absent(l, LOAD_COMMAND(SCRIPT_PUT, script_put, &op));
     if (rc != ERR_MESSAGES && rc != ERR_QUOTA)
@@ -142,9 +147,13 @@ static int forward_load(struct account_load *l, const struct store_forward *f)
 {
     Merlion__ForwardSet op = MERLION__FORWARD_SET__INIT;
     char *targets[STORE_FORWARD_TARGETS_MAX];
-    for (struct slice rest = f->targets; rest.n > 0 && op.n_targets < STORE_FORWARD_TARGETS_MAX;
-         rest = slice_from(rest, slice_find(rest, 0) + 1))
-        targets[op.n_targets++] = arena_str(&l->arena, slice_first(rest, slice_find(rest, 0)));
+    if (!load_view(l))
+        return ERR_UNAVAILABLE;
+    for (struct slice rest = f->targets; rest.n > 0 && op.n_targets < STORE_FORWARD_TARGETS_MAX;) {
+        const struct slice target = split_next(&rest, 0);
+        if (!load_is_revoked(l, l->account, grant_digest_to("forward", target, 0), "the forward to", target))
+            targets[op.n_targets++] = arena_str(&l->arena, target);
+    }
     op.account = l->account;
     op.targets = targets;
     op.keep = f->keep;

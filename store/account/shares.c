@@ -5,6 +5,7 @@
 #include "store/apply/state.h"
 #include "store/attributes.h"
 #include "store/check/scrub.h"
+#include "store/revocations.h"
 
 static void check(struct scrub *c)
 {
@@ -123,6 +124,10 @@ static int share_load(struct account_load *l, const struct grant *g)
     struct store_account member;
     if (account_ref_find(l->view, &g->owner, &owner) || account_ref_find(l->view, &g->member, &member))
         return STREAM_SKIP;
+    const bool is_owner = owner.id == l->account;
+    if (load_is_revoked(l, owner.id, grant_digest_of_share(member.address, g->rights, g->send_as),
+                        is_owner ? "the share with" : "the share of", is_owner ? member.address : owner.address))
+        return STREAM_SKIP;
     op.address = arena_str(&l->arena, owner.address);
     op.members = &(char *){arena_str(&l->arena, member.address)};
     op.n_members = 1;
@@ -132,13 +137,17 @@ static int share_load(struct account_load *l, const struct grant *g)
     return g->rights ? grant_commit(l, LOAD_COMMAND(SHARE, share, &op)) : 0;
 }
 
-/* In an account that has been secured, a thief may have made the entry, so it can only take rights away. */
-static int acl_entry_load(struct account_load *l, const struct grant *g, uint64_t mailbox, bool secured_since)
+/* In an account that has been secured, a thief may have made the entry, so it can only take rights away. The same holds for a member
+ * from whom the owner has taken rights. */
+static int acl_entry_load(struct account_load *l, const struct grant *g, uint64_t owner, uint64_t mailbox)
 {
     Merlion__SetRights op = MERLION__SET_RIGHTS__INIT;
     struct store_account member;
     if (account_ref_find(l->view, &g->member, &member))
         return 0;
+    const bool secured_since =
+        stream_is_secured_since(l->view, owner, g->secured) ||
+        load_is_revoked(l, owner, grant_digest_to("acl", member.address, 0), "rights in the mailbox", g->mailbox);
     op.mailbox = mailbox;
     op.member = arena_str(&l->arena, member.address);
     op.mode = secured_since ? MERLION__STORE_FLAGS__MODE__REMOVE : MERLION__STORE_FLAGS__MODE__REPLACE;
@@ -158,7 +167,7 @@ static int received_load(struct account_load *l, const struct grant *g)
     struct store_mailbox m;
     if (account_ref_find(l->view, &g->owner, &owner) || store_mailbox_find(l->view, owner.id, g->mailbox, &m))
         return 0;
-    return acl_entry_load(l, g, m.id, stream_is_secured_since(l->view, owner.id, g->secured));
+    return acl_entry_load(l, g, owner.id, m.id);
 }
 
 static int load(struct account_load *l, struct stream_record record)
@@ -171,8 +180,7 @@ static int load(struct account_load *l, struct stream_record record)
     if (stream_record_read(record, &received_type, &g))
         return l->is_new ? received_load(l, &g) : 0;
     if (stream_record_read(record, &given_type, &g))
-        return l->mailbox ? acl_entry_load(l, &g, l->mailbox, stream_is_secured_since(l->view, l->account, g.secured))
-                          : 0;
+        return l->mailbox ? acl_entry_load(l, &g, l->account, l->mailbox) : 0;
     return load_reject(l, record);
 }
 

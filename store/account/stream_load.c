@@ -2,7 +2,9 @@
 #include "store/account/stream.h"
 #include "store/account_parts.h"
 #include "store/attributes.h"
+#include "store/hidden.h"
 #include "store/removal.h"
+#include "store/revocations.h"
 
 enum { ATTRIBUTE_BATCH_BYTES = 512 * 1024 };
 
@@ -50,6 +52,21 @@ int load_reject(struct account_load *l, struct stream_record record)
                    (int)record.type.n, (const char *)record.type.p);
 }
 
+void load_withhold(struct account_load *l, const char *what, struct slice name)
+{
+    if (l->target->withheld)
+        l->target->withheld(l->target, what, name);
+}
+
+bool load_is_revoked(struct account_load *l, uint64_t owner, uint64_t digest, const char *what, struct slice name)
+{
+    struct store_account a;
+    if (store_account_get_any(l->view, owner, &a) || !store_is_revoked(l->view, a.address, digest))
+        return false;
+    load_withhold(l, what, name);
+    return true;
+}
+
 /* ---- attributes ---- */
 
 struct attribute_batch {
@@ -74,9 +91,39 @@ static int attributes_flush(struct account_load *l)
     return rc;
 }
 
-static int attribute_load(struct account_load *l, const struct stream_pair *a)
+/* The value without the grants that have been revoked; empty if none is left. */
+static struct slice attribute_filter(struct account_load *l, const struct stream_pair *a)
+{
+    uint8_t *kept = arena_alloc(&l->arena, a->value.n + 1);
+    size_t n = 0, offset = 0, header = 0;
+    struct slice entry;
+    const char *what = slice_eq(a->name, SLICE_LITERAL("app-passwords")) ? "an app password"
+                       : slice_eq(a->name, SLICE_LITERAL("totp"))        ? "the second factor"
+                                                                         : "an earlier limit on logins";
+    for (uint64_t digest; (digest = attribute_grant_next(a->name, a->value, &offset, &entry));) {
+        if (n == 0) {
+            n = header = offset - entry.n;
+            memcpy(kept, a->value.p, header);
+        }
+        if (load_is_revoked(l, l->account, digest, what, SLICE_LITERAL("")))
+            continue;
+        memcpy(kept + n, entry.p, entry.n);
+        n += entry.n;
+    }
+    return slice_make(kept, n > header ? n : 0);
+}
+
+static int attribute_load(struct account_load *l, struct stream_pair *a)
 {
     if (!l->is_new)
+        return 0;
+    if (!load_view(l))
+        return ERR_UNAVAILABLE;
+    if (slice_eq(a->name, SLICE_LITERAL("credentials.revoked")))
+        l->was_secured = stream_is_secured_since(l->view, l->account, a->value);
+    if (attribute_grant_next(a->name, a->value, &(size_t){0}, &(struct slice){}))
+        a->value = attribute_filter(l, a);
+    if (a->value.n == 0)
         return 0;
     if (!l->attributes) {
         l->attributes = mem_zalloc(sizeof *l->attributes);

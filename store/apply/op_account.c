@@ -5,6 +5,7 @@
 #include "store/apply/migration_state.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
+#include "store/apply/revocation_state.h"
 #include "store/conditions.h"
 #include "store/hidden.h"
 #include "store/migration.h"
@@ -163,18 +164,23 @@ static void password_set(struct store *s, struct account *a, const Merlion__User
 {
     if (!u->password[0])
         return;
+    revocation_of_password(s, a, slice_str(u->password), u->password_was[0]);
     a->r.password = arena_copy(&s->batch_arena, slice_str(u->password));
     a->barred = a->barred || !u->password_was[0];
     bool keeps_devices = u->keep_login && !u->has_locked;
-    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && !u->password_was[0] && !keeps_devices)
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && !u->password_was[0] && !keeps_devices) {
+        revocation_of_attribute(s, owner_account(a->id), SLICE_LITERAL("app-passwords"), SLICE_LITERAL(""));
         batch_attribute_set(s, owner_account(a->id), SLICE_LITERAL("app-passwords"), SLICE_LITERAL(""));
+    }
 }
 
 static void lock_set(struct store *s, struct account *a, const Merlion__UserSet *u)
 {
-    if (!u->has_locked)
+    const uint8_t state = state_of(u->locked, u->keep_mail, u->keep_login);
+    const bool adds = s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && account_state_is_stricter(state, a->r.state);
+    if (!u->has_locked && !adds) /* without has_locked, a lock replaces only a weaker one */
         return;
-    account_state_set(s, a, state_of(u->locked, u->keep_mail, u->keep_login));
+    account_state_set(s, a, state);
     a->barred = a->barred || !account_logs_in(a->r.state);
 }
 
@@ -279,6 +285,7 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     }
     r->id = a->id;
     a->barred = true;
+    revocation_of_user(s, a);
     account_erase(s, a);
     migration_address_vacate(s, a->r.address);
     address_change_record(s, ADDRESS_REMOVED, a->r.address, SLICE_LITERAL(""));

@@ -2,6 +2,7 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
+#include "store/apply/revocation_state.h"
 #include "store/old_server.h"
 #include "store/tables/attribute_schema.h"
 
@@ -164,6 +165,7 @@ void op_attributes_set(struct store *s, const Merlion__Command *c, Merlion__Resu
             slice_eq(changes[i].name, SLICE_LITERAL(ADDRESS_CHANGE_APPLY))) {
             address_change_apply(s, changes[i].owner, changes[i].value);
         } else if (status[i] == 0) {
+            revocation_of_attribute(s, changes[i].owner, changes[i].name, changes[i].value);
             batch_attribute_set(s, changes[i].owner, changes[i].name, changes[i].value);
             dormant_attribute_written(s, changes[i].owner, changes[i].name, set->changes[i]->has_expected);
         } else {

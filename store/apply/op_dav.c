@@ -1,5 +1,6 @@
 /* The command DavWrite: applies the changes to calendars and contacts once dav_check.c has accepted all of them. Applier thread. */
 #include "store/apply/dav_state.h"
+#include "store/apply/revocation_state.h"
 #include "store/meetings.h"
 #include "store/tables/global_id_schema.h"
 
@@ -118,6 +119,14 @@ static void grant_set(struct dav_edit *e, const struct dav_plan *p)
 {
     struct dav_grant g;
     const Merlion__DavChange *c = p->change;
+    const struct account *grantee = c->action == DAV_ACTION(GRANT) ? batch_account(e->s, c->grantee) : nullptr;
+    if (grantee) {
+        const bool had = dav_grant_load(dav_batch_reader(e->s), c->account, c->collection, c->grantee, &g);
+        const uint64_t name = checksum64(p->collection.name);
+        revocation_record(e->s, owner_account(c->account),
+                          had ? grant_digest_to("dav", grantee->r.address, name + g.level) : 0,
+                          grant_digest_to("dav", grantee->r.address, name + c->level));
+    }
     if (c->action == DAV_ACTION(GRANT) && c->level == DAV_LEVEL_NONE) {
         e->head.grants -= dav_grant_drop(e->s, c->account, c->collection, c->grantee);
         return;

@@ -1,7 +1,9 @@
 /* The commands that manage Sieve scripts (RFC 5804), and the vacation and forward settings. Applier thread. */
+#include "base/split.h"
 #include "store/apply/email_state.h"
 #include "store/apply/move_hooks.h"
 #include "store/apply/removal_state.h"
+#include "store/apply/revocation_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/conditions.h"
 
@@ -254,6 +256,27 @@ static bool directory_open(struct store *s, const Merlion__ScriptOwner *in, stru
 
 /* ---- scripts ---- */
 
+/* The digest of a user's active script, if that may send mail elsewhere; otherwise 0. */
+static uint64_t sending_script(struct store *s, struct directory *d)
+{
+    struct key k;
+    struct slice v, text;
+    const struct store_script *active = role_holder(d, SCRIPT_ACTIVE);
+    if (!active || !batch_get(s, TABLE_SCRIPT, key_u64(&k, active->version), &v) || !record_script_read(v, &text))
+        return 0;
+    for (struct slice rest = text; rest.n > 0; rest = slice_from(rest, 1))
+        if (slice_istarts(rest, SLICE_LITERAL("redirect")) || slice_istarts(rest, SLICE_LITERAL("notify")))
+            return grant_digest("script", text);
+    return 0;
+}
+
+/* was: sending_script before the change. */
+static void scripts_save(struct store *s, struct directory *d, uint64_t was)
+{
+    directory_save(s, d);
+    revocation_record(s, owner_account(d->sieve.owner.account), was, sending_script(s, d));
+}
+
 static int put_check(struct directory *d, const Merlion__ScriptPut *p, const char **why_r)
 {
     *why_r = bad_role;
@@ -277,6 +300,7 @@ void op_script_put(struct store *s, const Merlion__Command *c, Merlion__Result *
         op_refuse(r, rc, why);
         return;
     }
+    const uint64_t was = sending_script(s, &d);
     struct store_script *script = directory_find(&d, p->name);
     if (!script) {
         script = &d.scripts[d.n++];
@@ -291,7 +315,7 @@ void op_script_put(struct store *s, const Merlion__Command *c, Merlion__Result *
     enum script_role role = (enum script_role)p->role;
     if (role != SCRIPT_INACTIVE && !(p->only_if_absent && role_holder(&d, role)))
         role_give(&d, script, role);
-    directory_save(s, &d);
+    scripts_save(s, &d, was);
 }
 
 void op_script_rename(struct store *s, const Merlion__Command *c, Merlion__Result *r)
@@ -325,9 +349,10 @@ void op_script_delete(struct store *s, const Merlion__Command *c, Merlion__Resul
     } else if (script->role != SCRIPT_INACTIVE && !p->even_active) {
         op_refuse(r, ERR_CONFLICT, "the script is active");
     } else {
+        const uint64_t was = sending_script(s, &d);
         version_replace(s, &script->version, NULL);
         *script = d.scripts[--d.n];
-        directory_save(s, &d);
+        scripts_save(s, &d, was);
     }
 }
 
@@ -343,8 +368,9 @@ void op_script_activate(struct store *s, const Merlion__Command *c, Merlion__Res
     } else if (!script && p->name[0]) {
         op_refuse(r, ERR_NOTFOUND, no_script);
     } else {
+        const uint64_t was = sending_script(s, &d);
         role_give(&d, script, (enum script_role)p->role);
-        directory_save(s, &d);
+        scripts_save(s, &d, was);
     }
 }
 
@@ -403,6 +429,21 @@ static bool targets_join(struct store *s, const Merlion__ForwardSet *p, struct s
     return true;
 }
 
+/* Call it before the forward of `d` gets these targets. */
+static void forward_revoke(struct store *s, const struct directory *d, struct slice targets)
+{
+    struct key k;
+    struct slice v;
+    struct store_forward old = {};
+    const struct attribute_owner owner = owner_account(d->sieve.owner.account);
+    if (d->sieve.forward && batch_get(s, TABLE_SCRIPT, key_u64(&k, d->sieve.forward), &v))
+        (void)record_forward_read(arena_copy(&s->command_arena, v), &old);
+    while (old.targets.n > 0)
+        revocation_record(s, owner, grant_digest_to("forward", split_next(&old.targets, 0), 0), 0);
+    while (targets.n > 0)
+        revocation_record(s, owner, 0, grant_digest_to("forward", split_next(&targets, 0), 0));
+}
+
 void op_forward_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__ForwardSet *p = c->forward_set;
@@ -419,6 +460,7 @@ void op_forward_set(struct store *s, const Merlion__Command *c, Merlion__Result 
     } else if (p->if_version && s->st.format >= STORE_FORMAT_CONDITIONS && p->if_version != d.sieve.forward) {
         op_refuse(r, ERR_CONFLICT, "the value was changed concurrently");
     } else {
+        forward_revoke(s, &d, f.targets);
         struct buf *b = batch_value(s);
         record_forward_write(b, &f);
         version_replace(s, &d.sieve.forward, f.targets.n ? b : NULL);

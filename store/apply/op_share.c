@@ -1,5 +1,6 @@
 #include "base/order.h"
 #include "store/apply/rename_state.h"
+#include "store/apply/revocation_state.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -159,6 +160,32 @@ static bool hears_names(struct store *s, const Merlion__Share *sh, uint64_t acco
     return false;
 }
 
+/* Call it before the member gets what the command says. */
+static void share_revoke(struct store *s, const Merlion__Share *sh, uint64_t account, uint64_t member)
+{
+    struct share_record was;
+    const struct account *m = batch_account(s, member);
+    const bool has = share_get(s, account, member, &was);
+    if (!m)
+        return;
+    revocation_record(s, owner_account(account),
+                      has && was.rights ? grant_digest_of_share(m->r.address, was.rights, was.send_as) : 0,
+                      sh->end ? 0 : grant_digest_of_share(m->r.address, sh->rights, sh->send_as));
+    if (has && (sh->end || was.rights & ~sh->rights))
+        revocation_record(s, owner_account(account), grant_digest_to("acl", m->r.address, 0), 0);
+}
+
+static void shares_revoke(struct store *s, const Merlion__Share *sh, uint64_t account)
+{
+    struct key k;
+    struct slice key, v;
+    for (uint64_t member = 0;
+         batch_seek(s, TABLE_SHARE, key_pair(&k, account, member + 1), &key, &v) && get_be64(key.p) == account;) {
+        member = get_be64(key.p + 8);
+        share_revoke(s, sh, account, member);
+    }
+}
+
 void op_share(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__Share *sh = c->share;
@@ -174,13 +201,16 @@ void op_share(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     for (size_t i = 0; i < sh->n_members; i++) {
         if (hears_names(s, sh, a->id, members[i]))
             hear[hear_n++] = members[i];
+        share_revoke(s, sh, a->id, members[i]);
         if (sh->end)
             share_end(s, a->id, members[i]);
         else
             share_set(s, sh, a->id, members[i]);
     }
-    if (sh->n_members == 0)
+    if (sh->n_members == 0) {
+        shares_revoke(s, sh, a->id);
         members_end(s, a->id);
+    }
     if (!sh->end && !(sh->rights & STORE_RIGHT_WRITE) && s->st.format >= STORE_FORMAT_DURABLE) /* read-only */
         acls_limit(s, a->id, members, sh->n_members, sh->rights);
     readers_wake(s, a->id, hear, hear_n);
@@ -298,6 +328,8 @@ void op_set_rights(struct store *s, const Merlion__Command *c, Merlion__Result *
         share_put(s, m->r.account, member->id, &now.share);
     }
     m->changed = true;
+    if (now.single && now.rights & ~rights)
+        revocation_record(s, owner_account(m->r.account), grant_digest_to("acl", member->r.address, 0), 0);
     if (!rights && !now.share.rights && member->id == s->actor) {
         share_refuse(s, m->r.account, member->id);
         return;

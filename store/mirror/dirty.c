@@ -67,7 +67,7 @@ static uint64_t attribute_account(const struct mirror_dirty *d, uint64_t holder,
 /* The settings that change often, and only together with the rows that they are about. */
 static uint64_t setting_account(struct slice name)
 {
-    static const char *const prefixes[] = {"kept.edited.", "mirror.", "modseq.offset", "sieve.changed"};
+    static const char *const prefixes[] = {"kept.edited.", "mirror.", "modseq.offset", "revocations/", "sieve.changed"};
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
         if (key_starts(name, slice_str(prefixes[i])))
             return NO_ACCOUNT;

@@ -1,4 +1,5 @@
 /* Accounts and their mailboxes in the model: ids, names, UIDVALIDITY. */
+#include "store/safe_defaults.h"
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
@@ -145,6 +146,8 @@ void model_user_set(const struct run *run)
         model.accounts[i].held |= u->has_held && u->held;
         if (u->has_locked)
             model.accounts[i].locked = u->locked;
+        else if (check_format() >= STORE_FORMAT_SAFE_DEFAULTS)
+            model.accounts[i].locked |= u->locked;
         if (u->has_quota)
             model.accounts[i].quota = u->quota_bytes;
         if (u->has_quota_messages)

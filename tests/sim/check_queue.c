@@ -1,6 +1,7 @@
-/* The queue as the log says it is: who holds what, what became of each recipient. Only quarantined items are held
- * here, and none is released. Only delayed messages are canceled. */
+/* The queue as the log says it is: who holds what, what became of each recipient. Only quarantined items and the
+ * delayed messages of locked users are held here, and none is released. Only delayed messages are canceled. */
 #include "store/quarantine.h"
+#include "store/safe_defaults.h"
 #include "store/submission.h"
 #include "store/tables/env.h"
 #include "store/waiting.h"
@@ -199,6 +200,16 @@ static unsigned due_count(const char *destination)
     return n;
 }
 
+/* Each submitter has a destination of their own. */
+static void locked_hold(const char *destination)
+{
+    for (struct leg *l = legs; l < legs + leg_n && check_format() >= STORE_FORMAT_SAFE_DEFAULTS; l++)
+        if (l->left > 0 && l->state == QUEUE_WAITING && l->due_ms <= model.time_ms && l->submitter &&
+            strcmp(l->destination, destination) == 0 && model_account(l->submitter) &&
+            model_account(l->submitter)->locked)
+            l->state = QUEUE_HELD;
+}
+
 void model_queue_lease(const struct run *run)
 {
     const Merlion__QueueLease *q = run->c->queue_lease;
@@ -207,6 +218,8 @@ void model_queue_lease(const struct run *run)
     if (run->r->status != want)
         wrong("a lease is answered wrongly", 0, 0);
     for (size_t i = 0; want == 0 && i < q->n_wants; i++) {
+        if (q->wants[i]->max > 0)
+            locked_hold(q->wants[i]->destination);
         unsigned due = due_count(q->wants[i]->destination);
         granted += due < q->wants[i]->max ? due : q->wants[i]->max;
     }

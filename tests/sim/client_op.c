@@ -598,7 +598,7 @@ static void user_set(struct client *c)
     op.has_quota_messages = op.has_quota && sim_chance(300000);
     op.quota_messages = sim_chance(500000) ? 0 : sim_between(5, 60);
     op.has_locked = !op.has_quota;
-    op.locked = sim_chance(500000);
+    op.locked = sim_chance(500000) && (op.has_locked || (op.has_quota_messages && !plan.dav));
     op.has_held = op.held = !plan.tidy && sim_chance(300000);
     client_propose(c, &command, NULL);
 }

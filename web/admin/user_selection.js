@@ -39,7 +39,6 @@ function actions() {
       ["no-login", "Logins (mail is still received)"], ["no-sending", "Sending only"], ["locked", "Logins and incoming mail"],
     ] }],
     args: ({ state }) => LOCK_OPTIONS[state],
-    // "user lock" replaces a lock, also with a weaker one.
     skip: (user, { state }) => ownAccount(user) || (STATES.indexOf(user.state) > STATES.indexOf(state) && "A stricter lock is already in place."),
   }, {
     label: "Unlock", operation: "user unlock", verb: "Unlock", done: "Unlocked",

@@ -78,8 +78,12 @@ static int existing_check(struct admin_call *c, struct store_view *v, const stru
 
 static void lock(struct admin_call *c)
 {
-    admin_propose_first(c, state_command(admin_arena(c), slice_str(arg(c, "address")), ACCOUNT_NO_LOGIN), "address",
-                        share_members_add);
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_view *v = admin_view(c);
+    if (v)
+        admin_propose_first(c,
+                            lock_command(admin_arena(c), v, admin_lower(arg(c, "address"), address), ACCOUNT_NO_LOGIN),
+                            "address", share_members_add);
 }
 
 static void account_convert(struct admin_call *c, uint64_t account, struct slice name)
@@ -95,16 +99,6 @@ static void account_convert(struct admin_call *c, uint64_t account, struct slice
     admin_propose_first(c, &command, "address", lock);
 }
 
-static void attribute_add(struct arena *a, Merlion__UserAdd *op, const char *name, struct slice value)
-{
-    if (value.n == 0)
-        return;
-    Merlion__Attribute *attribute = op->attributes[op->n_attributes++] = arena_alloc(a, sizeof *attribute);
-    merlion__attribute__init(attribute);
-    attribute->name = (ProtobufCBinaryData){strlen(name), (uint8_t *)name};
-    attribute->value = (ProtobufCBinaryData){value.n, (uint8_t *)value.p};
-}
-
 const admin_command *shared_mailbox_command(struct admin_call *c, struct arena *a, struct slice name, struct slice room)
 {
     Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_USER_ADD);
@@ -117,9 +111,9 @@ const admin_command *shared_mailbox_command(struct admin_call *c, struct arena *
     op->password = c->password;
     op->locked = op->keep_mail = true;
     op->attributes = (Merlion__Attribute **)arena_alloc(a, 3 * sizeof(Merlion__Attribute *));
-    attribute_add(a, op, SHARED_MAILBOX_ATTRIBUTE, SLICE_LITERAL(MARK));
-    attribute_add(a, op, DISPLAY_NAME_ATTRIBUTE, name);
-    attribute_add(a, op, ROOM_ATTRIBUTE, room);
+    user_add_attribute(a, op, SHARED_MAILBOX_ATTRIBUTE, SLICE_LITERAL(MARK));
+    user_add_attribute(a, op, DISPLAY_NAME_ATTRIBUTE, name);
+    user_add_attribute(a, op, ROOM_ATTRIBUTE, room);
     return command;
 }
 

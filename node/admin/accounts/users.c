@@ -1,4 +1,5 @@
 /* The mailctl user commands that add and change a user. Main loop. */
+#include "base/arena_take.h"
 #include "base/hash.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
@@ -11,6 +12,7 @@
 #include "node/admin/common/text_check.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/domains/hosted.h"
+#include "node/admin/logins/networks.h"
 #include "node/admin/logins/session.h"
 #include "node/admin/logins/web_logins.h"
 #include "node/identity/auth/account_kind.h"
@@ -20,6 +22,7 @@
 #include "node/identity/auth/session_credential.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/invisible.h"
+#include "store/revocations.h"
 #include "store/safe_defaults.h"
 
 #include <stdio.h>
@@ -124,20 +127,33 @@ static bool name_arg(struct admin_call *c, struct slice *name_r)
     return valid;
 }
 
+/* The stored form; empty if the option is not given. False: the call has failed. */
+static bool networks_arg(struct admin_call *c, struct slice *limits_r)
+{
+    struct buf limits = {};
+    const bool is_given = admin_arg_given(&c->request, "networks");
+    buf_append_str(&limits, is_given ? "all " : "");
+    const bool valid = !is_given || networks_parse(slice_str(arg(c, "networks")), &limits);
+    buf_append_str(&limits, is_given ? "\n" : "");
+    *limits_r = arena_take(admin_arena(c), &limits);
+    if (!valid)
+        admin_fail(c, ERR_INVALID, nullptr, "networks: %s: expected " NETWORKS_EXPECTED, arg(c, "networks"));
+    return valid && (!is_given || admin_format_available(c, STORE_FORMAT_NETWORKS));
+}
+
 static void user_add_now(struct admin_call *c)
 {
     uint64_t messages = STORE_AS_ALL;
     struct slice name;
-    Merlion__Attribute attribute = MERLION__ATTRIBUTE__INIT;
-    Merlion__Attribute *attributes = &attribute;
+    struct slice networks;
     COMMAND(UserAdd, user_add, USER_ADD);
-    if (!messages_arg(c, &messages) || !name_arg(c, &name) ||
+    if (!messages_arg(c, &messages) || !name_arg(c, &name) || !networks_arg(c, &networks) ||
         (name.n && !admin_format_available(c, STORE_FORMAT_ATTRIBUTES)))
         return;
-    attribute.name = (ProtobufCBinaryData){strlen(DISPLAY_NAME_ATTRIBUTE), (uint8_t *)DISPLAY_NAME_ATTRIBUTE};
-    attribute.value = (ProtobufCBinaryData){name.n, (uint8_t *)(uintptr_t)name.p};
-    op.attributes = &attributes;
-    op.n_attributes = name.n > 0;
+    op.attributes = (Merlion__Attribute *[2]){};
+    user_add_attribute(admin_arena(c), &op, DISPLAY_NAME_ATTRIBUTE, name);
+    user_add_attribute(admin_arena(c), &op, NETWORKS_ATTRIBUTE, networks);
+    op.locked = op.keep_mail = admin_arg_bool(&c->request, "locked");
     op.address = arg(c, "address");
     op.password = c->password;
     if (!admin_new_user_quota(c, &op.quota_bytes))
@@ -225,43 +241,26 @@ static void user_passwd(struct admin_call *c)
         password_then(c, user_passwd_now);
 }
 
-static void stricter_lock_find(struct admin_call *c, const Merlion__UserSet *op)
+static enum account_state lock_wanted(const struct admin_call *c)
 {
-    struct store_account a;
-    char address[ADMIN_ADDRESS_MAX];
-    struct store_view *v = admin_view_if_possible(c);
-    if (!v)
-        return;
-    if (store_account_find(v, admin_lower(op->address, address), &a) == 0 &&
-        ((a.state == ACCOUNT_LOCKED && op->keep_mail) || (a.state == ACCOUNT_NO_LOGIN && op->keep_login)))
-        json_object_set_new(admin_result(c), "replaced_state", json_string(admin_state_names[a.state]));
+    return admin_arg_bool(&c->request, "refuse_mail")    ? ACCOUNT_LOCKED
+           : admin_arg_bool(&c->request, "only_sending") ? ACCOUNT_NO_SENDING
+                                                         : ACCOUNT_NO_LOGIN;
 }
 
 static void user_locked(struct admin_call *c, json_t *data)
 {
-    json_t *stricter = json_object_get(data, "replaced_state");
-    bool logs_in = admin_arg_bool(&c->request, "only_sending");
-    if (!logs_in)
+    struct store_account a;
+    char address[ADMIN_ADDRESS_MAX];
+    if (!admin_arg_bool(&c->request, "only_sending"))
         user_api_tokens_report(c, data);
-    if (!stricter)
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v || store_account_find(v, admin_lower(arg(c, "address"), address), &a) ||
+        !account_state_is_stricter(a.state, lock_wanted(c)))
         return;
-    admin_note(data, json_sprintf("This has replaced a stricter lock (%s): the user can now %s.",
-                                  json_string_value(stricter), logs_in ? "log in and receive mail" : "receive mail"));
-}
-
-static void user_lock_set(struct admin_call *c, bool locked)
-{
-    COMMAND(UserSet, user_set, USER_SET);
-    op.address = arg(c, "address");
-    op.has_locked = true;
-    op.locked = locked;
-    op.keep_mail = locked && !admin_arg_bool(&c->request, "refuse_mail");
-    op.keep_login = locked && admin_arg_bool(&c->request, "only_sending");
-    if (locked)
-        stricter_lock_find(c, &op);
-    c->after = locked ? user_locked : NULL;
-    c->finish = locked ? admin_confirm_on_all : NULL;
-    admin_propose(c, &command, "address", "see: mailctl user list");
+    json_object_set_new(data, "kept_state", json_string(admin_state_names[a.state]));
+    admin_note(data, json_sprintf("A stricter lock (%s) stays in place. See: mailctl user unlock --help",
+                                  admin_state_names[a.state]));
 }
 
 /* False: the call has failed. The command itself reports a user who does not exist. */
@@ -278,28 +277,28 @@ static bool logins_are_possible(struct admin_call *c)
         admin_fail(c, ERR_CONFLICT, "see: mailctl user reinstate --help", "%s is a leaver: reinstate the user",
                    address);
     else if (kind == KIND_SHARED)
-        admin_fail(c, ERR_CONFLICT, "to let it receive mail again, use mailctl user lock without options",
+        admin_fail(c, ERR_CONFLICT, "to let it receive mail again, use mailctl user unlock --only-receiving",
                    "%s is a shared mailbox, which nobody can log in to", address);
     return kind == KIND_USER;
 }
 
 static void user_lock_now(struct admin_call *c)
 {
-    user_lock_set(c, true);
-}
-
-static void user_lock_relax(struct admin_call *c)
-{
-    if (logins_are_possible(c))
-        admin_web_logins_end_if_locked(c, user_lock_now);
+    char address[ADMIN_ADDRESS_MAX];
+    if (admin_arg_bool(&c->request, "only_sending") && !logins_are_possible(c))
+        return;
+    struct store_view *v = admin_view(c);
+    if (!v)
+        return;
+    c->after = user_locked;
+    c->finish = admin_confirm_on_all;
+    admin_propose(c, lock_command(admin_arena(c), v, admin_lower(arg(c, "address"), address), lock_wanted(c)),
+                  "address", "see: mailctl user list");
 }
 
 static void user_lock_begin(struct admin_call *c)
 {
-    if (admin_arg_bool(&c->request, "only_sending"))
-        admin_synced(c, user_lock_relax);
-    else
-        user_lock_now(c);
+    admin_synced(c, user_lock_now);
 }
 
 static void user_lock(struct admin_call *c)
@@ -311,14 +310,29 @@ static void user_lock(struct admin_call *c)
         admin_directory_lock_take(c, user_lock_begin);
 }
 
+/* An option that names what stays locked adds no lock that the user does not have. */
 static void user_unlock_now(struct admin_call *c)
 {
-    user_lock_set(c, false);
+    struct store_account a;
+    char lower[ADMIN_ADDRESS_MAX];
+    const struct slice address = admin_lower(arg(c, "address"), lower);
+    const enum account_state left = admin_arg_bool(&c->request, "only_receiving")   ? ACCOUNT_NO_LOGIN
+                                    : admin_arg_bool(&c->request, "except_sending") ? ACCOUNT_NO_SENDING
+                                                                                    : ACCOUNT_ACTIVE;
+    struct store_view *v = admin_view(c);
+    if (!v)
+        return;
+    Merlion__Command *command = state_command(admin_arena(c), address, left);
+    if (left != ACCOUNT_ACTIVE && store_account_find(v, address, &a) == 0 && !account_state_is_stricter(a.state, left))
+        command = lock_command(admin_arena(c), v, address, a.state);
+    admin_propose(c, command, "address", "see: mailctl user list");
 }
 
 static void user_unlock_synced(struct admin_call *c)
 {
-    if (logins_are_possible(c))
+    if (admin_arg_bool(&c->request, "only_receiving"))
+        user_unlock_now(c);
+    else if (logins_are_possible(c))
         admin_web_logins_end_if_locked(c, user_unlock_now);
 }
 
@@ -391,10 +405,12 @@ ADMIN_OPERATION(user_add, 370, user_add_begin,
              {"password_hash", ADMIN_BOOL, .help = "the input is a password hash, not a password"},
              {"quota", ADMIN_SIZE, .help = "storage quota in bytes, or a size such as 500M or 10G; 0: no limit. Default: the domain's --user-quota"},
              {"messages", ADMIN_STRING, .help = "message limit (default: the setting `quota.messages`)"},
-             {"name", ADMIN_STRING, .empty_ok = true, .help = "the display name"}},
+             {"name", ADMIN_STRING, .empty_ok = true, .help = "the display name"},
+             {"locked", ADMIN_BOOL, .help = "add the user without logins, as after `mailctl user lock`"},
+             {"networks", ADMIN_STRING, .help = "allow logins only from these networks, as `mailctl user networks --all` does"}},
     .done = "Added user %s.\n",
     .route = {"POST", "/users", "{" USER_FIELDS ", inherits?:[{kind, name, id?:int}]}"},
-    .access = {.roles = DOMAIN_ADMIN, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)), .free = "password name"})
+    .access = {.roles = DOMAIN_ADMIN, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)), .free = "password name locked"})
 
 ADMIN_OPERATION(user_name, 380, user_name,
     .name = "user name",
@@ -441,12 +457,12 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
     .about = "Immediately closes the user's sessions on all nodes; a message that is being submitted is not accepted. "
              "The account keeps receiving mail. With --refuse-mail, inbound mail is rejected and bounces to its "
              "senders. For a user who has left, see `mailctl user leave`.\n\n"
-             "Except with --refuse-mail, the user's messages in the outbound queue are put on hold when their next "
-             "attempt is due: see `mailctl queue list --sender`.\n\n"
+             "The user's messages in the outbound queue are put on hold when their next attempt is due: see `mailctl "
+             "queue list --sender`.\n\n"
              "With --only-sending, the user can log in and receive mail, but cannot send. Users who send spam are "
              "suspended in the same way automatically (see the setting `filter.stop_after`). `mailctl user unlock` "
-             "undoes any lock. A new lock replaces the old one; the output says if that was stricter (JSON: "
-             "`replaced_state`).\n\n"
+             "undoes any lock. A stricter lock that the user already has stays, and the output says so (JSON: "
+             "`kept_state`).\n\n"
              "The user's personal API tokens are paused. Those that the user has made for programs keep working; the "
              "output names them (JSON: `still_valid`).\n\n"
              "The command waits about two seconds for all nodes to apply the change, and names those that have not "
@@ -458,7 +474,7 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
              {"refuse_mail", ADMIN_BOOL, .help = "also reject inbound mail"},
              {"only_sending", ADMIN_BOOL, .help = "only suspend sending; the user can still log in and receive mail"}},
     .done = "Locked user %s.\n",
-    .route = {"POST", "/users/{address}/lock", "{" USER_FIELDS ", " STILL_VALID ", replaced_state?:string, unreached?:[string]}"},
+    .route = {"POST", "/users/{address}/lock", "{" USER_FIELDS ", " STILL_VALID ", kept_state?:string, unreached?:[string]}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_ADDRESS, .free = "refuse_mail only_sending"})
 
 ADMIN_OPERATION(user_unlock, 480, user_unlock,
@@ -468,10 +484,12 @@ ADMIN_OPERATION(user_unlock, 480, user_unlock,
              "list --sender`, then run `mailctl queue release` or `mailctl queue cancel`.\n\n"
              "For a directory user, this also resets Merlion's count of failed binds, but not the directory's own.",
     .examples = "mailctl user unlock ann@example.org\n",
-    .args = {ADDRESS_ARG},
+    .args = {ADDRESS_ARG,
+             {"only_receiving", ADMIN_BOOL, .help = "only accept inbound mail again; logins stay disabled"},
+             {"except_sending", ADMIN_BOOL, .help = "allow logins and inbound mail, but leave sending suspended"}},
     .done = "Unlocked user %s.\n",
     .route = {"POST", "/users/{address}/unlock", "{" USER_FIELDS "}"},
-    .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_ADDRESS})
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_ADDRESS, .free = "only_receiving except_sending"})
 
 ADMIN_OPERATION(user_quota, 490, user_quota,
     .name = "user quota",

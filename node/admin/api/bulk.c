@@ -24,7 +24,8 @@ enum {
     "{'type':'object','required':['changes','errors','notes','passwords','to_make','made','error_count'],"             \
     "'properties':{'changes':" LINES ",'errors':" LINES ",'notes':" LINES ",'to_make':" COUNT ","                      \
     "'made':{'type':['integer','null']},'error_count':" COUNT ",'question':" OPTIONAL_STRING ","                       \
-    "'error_code':" OPTIONAL_STRING ",'error_details':" ERROR_DETAILS ",'passwords_kept':" COUNT more ","              \
+    "'error_code':" OPTIONAL_STRING ",'error_details':" ERROR_DETAILS ",'passwords_kept':" COUNT                       \
+    ",'withheld':" COUNT more ","                                                                                      \
     "'preview':{'type':'object','description':'As the result of the operation `preview`'},'one_zone':" BOOLEAN ","     \
     "'generates_passwords':" BOOLEAN ",'passwords':{'type':'array','items':{'type':'object',"                          \
     "'required':['address','password'],'properties':{'address':" STRING ",'password':" STRING "}}}}}"
@@ -48,8 +49,8 @@ const struct api_endpoint api_bulk_endpoints[] = {
      .summary = "Provision domains, users, aliases and settings from a file, or preview the changes",
      .needs = "apply",
      .body_max = FILE_BODY_MAX,
-     .request_schema =
-         ARGUMENTS("'text':" STRING ",'base64':" BASE64 "," FILE_OPTIONS ",'prune':" BOOLEAN ",'prune_users':" COUNT),
+     .request_schema = ARGUMENTS("'text':" STRING ",'base64':" BASE64 "," FILE_OPTIONS ",'prune':" BOOLEAN
+                                 ",'prune_users':" COUNT ",'restore_access':" BOOLEAN),
      .response_schema = CHANGES(""),
      .steps = bulk_apply},
     {.name = "export",

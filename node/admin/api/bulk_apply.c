@@ -254,6 +254,7 @@ static void plan_describe(struct upload *u, json_t *data)
     json_object_set(u->result, "preview", json_object_get(data, "preview"));
     json_object_set(u->result, "generates_passwords", json_object_get(data, "passwords"));
     json_object_set_new(u->result, "passwords_kept", json_integer(kept));
+    json_object_set_new(u->result, "withheld", json_integer(json_get_int(data, "withheld")));
     if (kept > 0) /* older versions of mailctl read the number from this sentence */
         json_array_append_new(json_object_get(u->result, "notes"),
                               json_sprintf("The file's password or hash is not used for %" JSON_INTEGER_FORMAT
@@ -353,8 +354,9 @@ static int upload_process(struct upload *u)
         rc = text_send(u);
     if (rc == 0)
         rc = step_call(u, "plan",
-                       json_pack("{s:O*, s:O*}", "prune", json_object_get(given, "prune"), "prune_users",
-                                 json_object_get(given, "prune_users")));
+                       json_pack("{s:O*, s:O*, s:O*}", "prune", json_object_get(given, "prune"), "prune_users",
+                                 json_object_get(given, "prune_users"), "restore_access",
+                                 json_object_get(given, "restore_access")));
     if (rc == 0)
         rc = plan_follow(u, u->co->data);
     return rc ? rc : api_compute(u->co, result_work, u);
@@ -366,9 +368,9 @@ static void upload_serve(struct api_coroutine *co, const struct endpoint_kind *k
     struct upload u = {.co = co, .kind = kind};
 
     u.file = json_object_get(r->args, "file") ? api_string(r, "file") : kind->file;
-    u.result =
-        json_pack("{s:[], s:i, s:i, s:i, s:n, s:b, s:i, s:n, s:[]}", "notes", "to_make", 0, "made", 0, "error_count", 0,
-                  "question", "generates_passwords", false, "passwords_kept", 0, "error_code", "error_details");
+    u.result = json_pack("{s:[], s:i, s:i, s:i, s:n, s:b, s:i, s:i, s:n, s:[]}", "notes", "to_make", 0, "made", 0,
+                         "error_count", 0, "question", "generates_passwords", false, "passwords_kept", 0, "withheld", 0,
+                         "error_code", "error_details");
     u.dry_run = json_get_bool(r->args, "dry_run");
     u.wants_records = json_get_bool(r->args, "records");
     api_events_begin(r);

@@ -192,6 +192,8 @@ static void plan_done(struct task *t)
         buf_close(&a->headings);
         json_object_set(data, "error_details", a->error_details);
     }
+    if (a->withheld > 0)
+        json_object_set_new(data, "withheld", json_integer((json_int_t)a->withheld));
     if (a->passwords_kept > 0)
         json_object_set_new(data, "passwords_kept", json_integer((json_int_t)a->passwords_kept));
     keep(c, a);
@@ -204,6 +206,7 @@ static void plan_now(struct admin_call *c)
     a->prune_users = admin_arg_given(&c->request, "prune_users");
     a->users_max = admin_arg_size(&c->request, "prune_users");
     a->prune = a->prune_users || admin_arg_bool(&c->request, "prune");
+    a->restores_access = admin_arg_bool(&c->request, "restore_access");
     a->importer = strcmp(c->request.verb->name, "user import") == 0 ? &c->principal : NULL;
     flow_begin(c, a, c->host->services->behind, plan_work, plan_done);
 }
@@ -369,7 +372,7 @@ ADMIN_OPERATION(user_import, 550, apply,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "file dry_run step text"})
 
 /* The steps come in this order, over one connection. `text`: no result. `plan`: {changes, wrong, passwords,
- * question, preview}, and where they apply, passwords_kept and error_details. `passwords`. `run`: {made, changes, wrong}.
+ * question, preview}, and where they apply, withheld, passwords_kept and error_details. `passwords`. `run`: {made, changes, wrong}.
  * After each of the last three, `lines` returns a piece of what it has to say, as {text, more}; of a plan, its changes
  * or its errors. */
 ADMIN_OPERATION(apply, 1630, apply,
@@ -422,6 +425,10 @@ ADMIN_OPERATION(apply, 1630, apply,
         "is shown only once. --passwords instead appends `ADDRESS PASSWORD` lines to a file that only its owner can "
         "read. Passwords are written before the users are created, so none is lost; if a user appears there twice, "
         "the last line is the valid one.\n\n"
+        "A file does not give access back, because it may be an old export. It lifts no lock, and brings back no password, "
+        "app password, forward, redirecting script, share or role that was revoked, and no limit that has been tightened. "
+        "The output names what is withheld (JSON: `withheld` counts it), and the other changes are made. To make these "
+        "changes too, add --restore-access.\n\n"
         "All lines are validated before anything is changed. Errors are reported by file and line, with exit status "
         "2. The command is idempotent: you can repeat it at any time, and an interrupted run then resumes.\n\n"
         "Whatever is not in the file is kept, unless --prune or --prune-users is given. Both ask for confirmation, "
@@ -438,6 +445,7 @@ ADMIN_OPERATION(apply, 1630, apply,
              {"prune_users", ADMIN_COUNT,
               .help = "also remove users that are not in the file, with all their mail; nothing is changed if there "
                       "are more than this many"},
+             {"restore_access", ADMIN_BOOL, .help = "also lift locks, and give back what was revoked, where the file says so"},
              {"passwords", ADMIN_STRING, .help = "append generated passwords to this file"},
              {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines passwords run",
               .help = "the step to perform"},

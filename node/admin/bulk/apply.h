@@ -43,6 +43,7 @@ struct apply_item {
     unsigned target_n;
     bool of_user;                 /* an alias from the field "aliases" of its only target */
     bool is_room;                 /* of a user who is removed */
+    struct slice networks;        /* a new user's limits, which are set together with the user */
     bool is_blocked;              /* a new user is added without logins */
     struct apply_member *members; /* of a change: the one that it is about */
     unsigned member_n;
@@ -57,6 +58,7 @@ struct apply_item {
     const struct apply_change *change; /* in the APPLY_TYPE steps; the fields above are unused, except line and name */
     /* apply_plan.c's: what is to be changed, and where a walk along aliases is. */
     bool set_quota, set_messages, set_state, set_kept, changed;
+    bool adds_lock; /* with set_state: a stricter lock that comes meanwhile stays */
     bool twice; /* in two steps, and one change: a new domain with a catch-all, a new user whose deleted mail is kept */
     enum { APPLY_UNSEEN, APPLY_ON_THE_WAY, APPLY_SEEN } seen;
 };
@@ -90,7 +92,9 @@ void apply_list_add(struct apply_list *l, struct apply_item *item);
 struct apply {
     char *file; /* its name, for messages */
     bool prune, prune_users;
-    uint64_t users_max; /* with prune_users: how many may go */
+    bool restores_access; /* nothing is withheld */
+    size_t withheld;      /* changes that would give access back */
+    uint64_t users_max;   /* with prune_users: how many may go */
     /* Of `user import` (apply_import.h), while the file is read and planned; otherwise NULL. */
     const struct principal *importer;
     struct buf text;         /* of the file. Has passwords */
@@ -129,6 +133,12 @@ void apply_wrong(struct apply *a, unsigned line, const char *format, ...) __attr
 /* The same for an error that programs tell apart by its code. name: the address or domain that it is about. */
 void apply_wrong_coded(struct apply *a, unsigned line, const char *code, const char *name, const char *format, ...)
     __attribute__((format(printf, 5, 6)));
+/* For a change that would give access back. True: it must be left out, and has been reported. command: the mailctl command that makes
+ * it. The format names what is withheld. apply_check.c */
+bool apply_withhold(struct apply *a, const char *subject, const char *command, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+/* For a new user's line with the hash of a removed user: withholds what was revoked before the removal. apply_check.c */
+void apply_removed_user_check(struct apply *a, struct store_view *v, struct apply_item *i);
 /* The text's lines into items. Any thread. */
 void apply_read(struct apply *a);
 /* Users and aliases share their names. NULL: the file does not declare it. */
@@ -177,6 +187,7 @@ struct apply_command {
         Merlion__Share share;
         Merlion__Settings settings;
     };
+    Merlion__Attribute attribute, *attribute_list[1];
     Merlion__Setting setting, *setting_list[1];
     char *members[1];
 };

@@ -1,10 +1,17 @@
 #include "node/admin/bulk/apply_attributes.h"
 
+#include "base/arena_take.h"
 #include "node/admin/bulk/apply_record.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/bulk/attribute_fields.h"
+#include "node/admin/directory/directory.h"
+#include "node/identity/auth/app_password.h"
+#include "node/identity/auth/networks.h"
+#include "node/identity/auth/session_credential.h"
 #include "node/identity/auth/web_login.h"
+#include "store/attribute_value.h"
 #include "store/domain_limits.h"
+#include "store/revocations.h"
 
 #include <stdlib.h>
 
@@ -77,9 +84,11 @@ struct edit {
 
 struct field_plan {
     struct apply *a;
-    const struct apply_item *item;
+    struct store_view *v;
+    struct apply_item *item;
     const struct attribute_field *field;
     json_t *wanted;   /* values by attribute name, both as they are stored: not UTF-8 */
+    bool has_values;  /* the field is neither null nor empty */
     struct buf edits; /* struct edit */
 };
 
@@ -144,8 +153,43 @@ static bool wanted_read(struct field_plan *p, json_t *given)
 
 /* ---- its difference from the state ---- */
 
-static void edit_add(struct field_plan *p, struct slice name, struct slice value)
+static struct slice app_passwords_filter(struct field_plan *p, struct slice value)
 {
+    struct app_passwords list;
+    struct buf kept = {};
+    unsigned n = 0;
+    (void)app_passwords_decode(value, &list);
+    for (const struct app_password *one = list.all; one < list.all + list.n; one++)
+        if (!store_is_revoked(p->v, slice_str(p->item->name),
+                              grant_digest(APP_PASSWORDS_ATTRIBUTE, slice_make(one->hash.b, sizeof one->hash.b))) ||
+            !apply_withhold(p->a, p->item->name, "user app-password add", "the app password \"%s\", which was revoked",
+                            one->name))
+            list.all[n++] = *one;
+    list.n = n;
+    app_passwords_encode(&list, &kept);
+    return arena_take(&p->a->arena, &kept);
+}
+
+/* An export has no null and no empty object, so a field without any value is a deliberate order. */
+static bool is_withheld(struct field_plan *p, struct slice name, struct slice present, struct slice value)
+{
+    const struct attribute_field *f = p->field;
+    const char *attribute = arena_str(&p->a->arena, name);
+    return f->loosens && f->loosens(present, value) &&
+           (value.n ? store_is_revoked(p->v, slice_str(p->item->name), grant_digest(attribute, value))
+                    : p->has_values) &&
+           apply_withhold(p->a, p->item->name, f->command, "the change of \"%s\"%s%s, which allows more than now",
+                          f->name, f->entry_read ? " for " : "", attribute + strlen(f->attribute));
+}
+
+static void edit_add(struct field_plan *p, struct slice name, struct slice present, struct slice value)
+{
+    if (slice_eq(name, SLICE_LITERAL(APP_PASSWORDS_ATTRIBUTE)))
+        value = app_passwords_filter(p, value);
+    if (slice_eq(present, value) || is_withheld(p, name, present, value))
+        return;
+    if (slice_eq(name, SLICE_LITERAL(NETWORKS_ATTRIBUTE)))
+        p->item->networks = arena_copy(&p->a->arena, value);
     struct edit e = {arena_copy(&p->a->arena, name), arena_copy(&p->a->arena, value)};
     buf_append(&p->edits, &e, sizeof e);
 }
@@ -157,7 +201,7 @@ static bool stored_compare(void *arg, struct slice name, struct slice value)
     char *key = mem_strndup(name);
     const json_t *wanted = json_object_get(p->wanted, key);
     if (!wanted)
-        edit_add(p, name, SLICE_LITERAL(""));
+        edit_add(p, name, value, SLICE_LITERAL(""));
     else if (slice_eq(stored_slice(wanted), value))
         json_object_del(p->wanted, key);
     mem_free(key);
@@ -171,12 +215,15 @@ static void edits_find(struct field_plan *p, struct store_view *v)
     struct slice value;
     struct slice attribute = slice_str(p->field->attribute);
     bool exists = admin_scope_parse(v, p->item->name, kinds[p->item->kind].scope, &scope, &e) == 0;
+    p->has_values = json_object_size(p->wanted) > 0;
     if (exists && p->field->entry_read)
         store_attribute_each(v, scope.owner, attribute, SLICE_LITERAL(""), stored_compare, p);
     else if (exists && store_attribute_get(v, scope.owner, attribute, &value) == 0)
         stored_compare(p, attribute, value);
     for (void *at = json_object_iter(p->wanted); at; at = json_object_iter_next(p->wanted, at))
-        edit_add(p, slice_str(json_object_iter_key(at)), stored_slice(json_object_iter_value(at)));
+        edit_add(p, slice_str(json_object_iter_key(at)),
+                 exists ? attribute_value(v, scope.owner, json_object_iter_key(at)) : SLICE_LITERAL(""),
+                 stored_slice(json_object_iter_value(at)));
     const struct edit *edits = (const struct edit *)buf_slice(&p->edits).p;
     for (size_t i = 0; exists && i < buf_slice(&p->edits).n / sizeof *edits; i++)
         preview_attribute(&p->a->preview, &(struct attribute_edit){scope.owner, edits[i].name, edits[i].value});
@@ -296,12 +343,36 @@ static uint32_t format_needed(const struct field_plan *p)
     return needed;
 }
 
+static Merlion__Command *password_end_command(const struct apply_change *change, struct store_view *v,
+                                              struct arena *arena)
+{
+    struct store_account a;
+    return store_account_find(v, slice_str(change->subject), &a) ? nullptr : directory_password_end(arena, &a);
+}
+
+/* As `directory remove` does. */
+static bool password_end_plan(void *arg, const struct store_account *a)
+{
+    const struct field_plan *p = arg;
+    if (!account_uses_directory(p->v, a, nullptr))
+        return true;
+    const struct apply_change change = {.verb = "user passwd",
+                                        .subject = arena_str(&p->a->arena, a->address),
+                                        .line = p->item->line,
+                                        .before_users = true,
+                                        .command = password_end_command};
+    apply_change_add(p->a, &change, "~ user %s: has no password without the directory", change.subject);
+    return true;
+}
+
 /* Returns whether the field is skipped until the upgrade is finalized. */
 static bool field_plan(struct field_plan *p, struct store_view *v, json_t *given)
 {
     if (!wanted_read(p, given) || objection_show(p, v))
         return false;
     edits_find(p, v);
+    if (buf_len(&p->edits) > 0 && !p->has_values && strcmp(p->field->attribute, ATTRIBUTE_LDAP) == 0)
+        store_account_each(v, slice_str(p->item->name), SLICE_LITERAL(""), password_end_plan, p);
     uint32_t format = format_needed(p);
     if (buf_len(&p->edits) == 0 || store_view_format(v) >= format)
         chunks_add(p);
@@ -319,11 +390,11 @@ void apply_attributes_plan(struct apply *a, struct store_view *v)
     for (const struct attribute_field *f = attribute_fields; f->name; f++) {
         size_t skipped = 0;
         for (size_t n = 0; n <= a->items.n; n++) {
-            const struct apply_item *item = n < a->items.n ? a->items.at[n] : a->cluster;
+            struct apply_item *item = n < a->items.n ? a->items.at[n] : a->cluster;
             json_t *given = item ? json_object_get(item->attributes, f->name) : NULL;
             if (!given)
                 continue;
-            struct field_plan p = {.a = a, .item = item, .field = f, .wanted = json_object()};
+            struct field_plan p = {.a = a, .v = v, .item = item, .field = f, .wanted = json_object()};
             skipped += field_plan(&p, v, given);
             json_decref(p.wanted);
             buf_close(&p.edits);

@@ -1,10 +1,15 @@
 /* Checks of what an accounts file brings into the state as text: names, passwords and password hashes. Any thread. */
+#include "base/escape.h"
 #include "node/admin/bulk/apply.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/text_check.h"
 #include "node/identity/auth/foreign.h"
 #include "node/identity/auth/policy.h"
 #include "protocol/admin/invisible.h"
+#include "node/identity/auth/password.h"
+#include "store/revocations.h"
+
+#include <stdio.h>
 
 bool apply_names_check(struct apply *a, struct store_view *v, const struct apply_item *i)
 {
@@ -58,4 +63,41 @@ bool apply_password_check(struct apply *a, struct store_view *v, struct apply_it
     if (rc != 0)
         apply_wrong(a, i->line, "%s: %s", i->name, why.text);
     return rc == 0;
+}
+
+bool apply_withhold(struct apply *a, const char *subject, const char *command, const char *format, ...)
+{
+    char what[512];
+    va_list ap;
+    if (a->restores_access)
+        return false;
+    va_start(ap, format);
+    (void)vsnprintf(what, sizeof what, format, ap);
+    va_end(ap);
+    buf_printf(&a->shown, "! withheld from %s: ", subject);
+    escape_text(slice_str(what), ESCAPE_LINE, &a->shown);
+    buf_printf(&a->shown, "; use mailctl %s\n", command);
+    a->withheld++;
+    return true;
+}
+
+/* A new account cannot get the removed user's second factor, and the file may be older than their limits. */
+void apply_removed_user_check(struct apply *a, struct store_view *v, struct apply_item *i)
+{
+    const struct revocations was = store_revocations(v, slice_str(i->name));
+    const uint64_t digest = grant_digest("password", slice_str(i->hash));
+    if (!i->hash || (digest != was.password && !revocations_have(&was, digest)))
+        return;
+    if ((was.factor || revocations_have_password(&was, slice_str(i->hash))) &&
+        apply_withhold(a, i->name, "user passwd", "the password, which %s before the user's removal",
+                       was.factor ? "needed a second factor" : "was changed")) {
+        char *hash = arena_alloc(&a->arena, PASSWORD_HASH_MAX);
+        password_hash_unknown(hash);
+        i->hash = hash;
+    }
+    const enum account_state state = was.limits.n && account_logs_in(was.state) ? ACCOUNT_NO_LOGIN : was.state;
+    if (account_state_is_stricter(state, i->state < 0 ? ACCOUNT_ACTIVE : (enum account_state)i->state) &&
+        apply_withhold(a, i->name, "user unlock", "an unlock: the user had %s when they were removed",
+                       state == was.state ? "a lock" : "limits on logins"))
+        i->state = (int)state;
 }

@@ -1,5 +1,6 @@
 /* The commands that make changes, and passwords for users who have none. */
 #include "node/admin/bulk/apply.h"
+#include "node/identity/auth/networks.h"
 
 void apply_command(enum apply_step step, const struct apply_item *i, const char *hash, struct slice value,
                    struct apply_command *c)
@@ -33,6 +34,12 @@ void apply_command(enum apply_step step, const struct apply_item *i, const char 
         c->user_add.locked = i->state > 0;
         c->user_add.keep_mail = i->state == ACCOUNT_NO_LOGIN;
         c->user_add.keep_login = i->state == ACCOUNT_NO_SENDING;
+        merlion__attribute__init(&c->attribute);
+        c->attribute.name = (ProtobufCBinaryData){strlen(NETWORKS_ATTRIBUTE), (uint8_t *)NETWORKS_ATTRIBUTE};
+        c->attribute.value = (ProtobufCBinaryData){i->networks.n, (uint8_t *)(uintptr_t)i->networks.p};
+        c->attribute_list[0] = &c->attribute;
+        c->user_add.attributes = c->attribute_list;
+        c->user_add.n_attributes = i->networks.n > 0;
         break;
     case APPLY_USER_SET:
         KIND(UserSet, user_set, USER_SET);
@@ -42,8 +49,8 @@ void apply_command(enum apply_step step, const struct apply_item *i, const char 
         c->user_set.has_quota_messages = i->set_messages;
         c->user_set.quota_messages = i->messages;
         c->user_set.quota_messages_as_all = i->messages == STORE_AS_ALL;
-        c->user_set.has_locked = i->set_state;
-        c->user_set.locked = i->state > 0;
+        c->user_set.has_locked = i->set_state && !i->adds_lock;
+        c->user_set.locked = i->set_state && i->state > 0;
         c->user_set.keep_mail = i->state == ACCOUNT_NO_LOGIN;
         c->user_set.keep_login = i->state == ACCOUNT_NO_SENDING;
         c->user_set.has_held = i->set_kept && i->has_held;

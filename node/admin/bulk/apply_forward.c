@@ -1,4 +1,5 @@
 /* Forwards in an accounts file: {"forward": ADDRESS, "targets": [...], "keep": true}. An empty list removes the forward. */
+#include "base/split.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/sieve/forward.h"
@@ -6,6 +7,7 @@
 #include "node/admin/sieve/set_by.h"
 #include "node/core/settings/settings.h"
 #include "node/transport/delivery/sieve/operator.h"
+#include "store/revocations.h"
 
 #define WHAT "the forward"
 
@@ -57,6 +59,27 @@ static unsigned redirects_max(const struct apply *a, struct store_view *v)
     return i && slice_u64(slice_str(i->value), UINT8_MAX, &max) == 0 ? (unsigned)max : sieve_redirects_max(v);
 }
 
+/* The targets that are not withheld. If all are, the present ones stay. */
+static struct slice targets_filter(struct apply *a, struct store_view *v, const char *address, struct slice wanted,
+                                   struct slice is)
+{
+    struct buf kept = {};
+    const size_t before = a->withheld;
+    for (struct slice rest = wanted; rest.n > 0;) {
+        const struct slice target = split_next(&rest, 0);
+        if (!admin_targets_have(is, target) &&
+            store_is_revoked(v, slice_str(address), grant_digest_to("forward", target, 0)) &&
+            apply_withhold(a, address, "user forward", "the forward to %.*s, which was removed", (int)target.n,
+                           (const char *)target.p))
+            continue;
+        buf_append(&kept, "", buf_len(&kept) > 0);
+        buf_append_slice(&kept, target);
+    }
+    const struct slice left = slice_make(arena_str(&a->arena, buf_slice(&kept)), buf_len(&kept));
+    buf_close(&kept);
+    return a->withheld == before ? wanted : left.n > 0 ? left : is;
+}
+
 static void forward_plan(struct apply *a, struct store_view *v, const struct apply_line *line)
 {
     struct store_forward *wanted = arena_alloc(&a->arena, sizeof *wanted), is = {0};
@@ -79,8 +102,10 @@ static void forward_plan(struct apply *a, struct store_view *v, const struct app
     bool exists = script_owner_find(v, address, &user) == 0 && store_sieve_get(v, &user.id, &s) == 0 && s.forward &&
                   store_forward_get(v, s.forward, &is) == 0;
     wanted->keep = keep ? json_is_true(keep) : is.keep;
+    const size_t withheld = a->withheld;
+    wanted->targets = targets_filter(a, v, address, wanted->targets, is.targets);
     bool same = slice_eq(wanted->targets, is.targets) &&
-                (!exists || (wanted->keep == is.keep && wanted->by_user == is.by_user));
+                (!exists || a->withheld > withheld || (wanted->keep == is.keep && wanted->by_user == is.by_user));
     if (!same && new_targets_check(a, v, line, wanted->targets, is.targets))
         change_add(a, (struct apply_change){.subject = address, .line = line->number}, wanted, exists);
 }

@@ -23,6 +23,8 @@
 #include "store/domains.h"
 #include "store/everyone.h"
 #include "store/removal.h"
+#include "store/revocations.h"
+#include "store/safe_defaults.h"
 #include "store/subaddress.h"
 
 #include <stdio.h>
@@ -230,6 +232,7 @@ static void user_add_plan(struct planning *p, struct apply_item *i)
     }
     if (i->is_blocked && i->state < 0)
         i->state = ACCOUNT_NO_LOGIN;
+    apply_removed_user_check(p->a, p->v, i);
     int days = i->has_retention ? i->retention : STORE_KEEP_AS_ALL;
     i->set_kept = i->twice = i->held || days != STORE_KEEP_AS_ALL;
     if (i->set_kept)
@@ -268,6 +271,12 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
         buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the user is a leaver\n", i->name);
         i->set_state = false;
     }
+    if (i->set_state && account_state_is_stricter(is->state, (enum account_state)i->state) &&
+        apply_withhold(p->a, i->name, "user unlock", "the change from %s to %s", admin_state_names[is->state],
+                       admin_state_names[i->state]))
+        i->set_state = false;
+    i->adds_lock = store_view_format(p->v) >= STORE_FORMAT_SAFE_DEFAULTS && i->set_state &&
+                   account_state_is_stricter((enum account_state)i->state, is->state);
     if (!i->set_quota && !i->set_messages && !i->set_state && !i->set_kept)
         return;
     preview_retention(&p->a->preview, is, days, held);

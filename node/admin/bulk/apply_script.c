@@ -7,6 +7,7 @@
 #include "node/admin/common/commands.h"
 #include "node/admin/sieve/script_owner.h"
 #include "protocol/sieve/sieve.h"
+#include "store/revocations.h"
 
 #include <stdio.h>
 
@@ -194,6 +195,11 @@ static void script_plan(struct apply *a, struct store_view *v, const struct appl
                                         .line = line->number,
                                         .command = puts ? put_command : activate_command,
                                         .data = d};
+    if ((puts || activates) && (d->has_role ? d->role : was) == SCRIPT_ACTIVE &&
+        store_is_revoked(v, slice_str(d->owner), grant_digest("script", d->has_text ? d->text : text)) &&
+        apply_withhold(a, d->owner, "sieve put", "the script \"%s\", which sends mail elsewhere and was turned off",
+                       d->name))
+        return;
     if (puts && !text_check(a, line, d, &s))
         return;
     if (d->has_role && d->role == SCRIPT_INACTIVE && was != SCRIPT_INACTIVE)

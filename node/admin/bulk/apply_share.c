@@ -3,6 +3,7 @@
 #include "node/admin/accounts/share.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/core/runtime/address.h"
+#include "store/revocations.h"
 
 #include <stdio.h>
 
@@ -59,7 +60,7 @@ struct comparing {
     struct apply *a;
     const struct apply_item *i; /* NULL: none declares it */
     struct slice account;
-    bool *same; /* by member of i */
+    bool *same, *reduced; /* by member of i */
 };
 
 static void change_add(struct apply *a, enum apply_step step, const char *account, const struct apply_member *m,
@@ -88,6 +89,7 @@ static bool member_compare(void *arg, struct slice address, const struct store_s
         if (!slice_eq(slice_str(m->address), s->member))
             continue;
         c->same[n] = m->rights == s->rights && m->send_as == s->send_as && m->common_seen == s->common_seen;
+        c->reduced[n] = !(m->rights & ~s->rights) && m->send_as <= s->send_as;
         return true;
     }
     change_add(c->a, APPLY_SHARE_END, arena_str(&c->a->arena, address),
@@ -116,11 +118,16 @@ void apply_share_plan(struct apply *a, struct store_view *v, struct apply_item *
         return;
     }
     c.same = arena_alloc(&a->arena, (i->member_n + 1) * sizeof *c.same);
+    c.reduced = arena_alloc(&a->arena, (i->member_n + 1) * sizeof *c.reduced);
     if (store_account_find(v, c.account, &account) == 0)
         store_share_each(v, account.id, NULL, member_compare, &c);
-    for (unsigned n = 0; n < i->member_n; n++)
-        if (!c.same[n])
-            change_add(a, APPLY_SHARE_SET, i->name, &i->members[n], i->line);
+    for (unsigned n = 0; n < i->member_n; n++) {
+        const struct apply_member *m = &i->members[n];
+        const uint64_t digest = grant_digest_of_share(slice_str(m->address), m->rights, m->send_as);
+        if (!c.same[n] && (c.reduced[n] || !store_is_revoked(v, c.account, digest) ||
+                           !apply_withhold(a, m->address, "share add", "the share of %s, which was revoked", i->name)))
+            change_add(a, APPLY_SHARE_SET, i->name, m, i->line);
+    }
 }
 
 static bool share_prune(void *arg, struct slice address, const struct store_sharing *s)

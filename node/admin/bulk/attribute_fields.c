@@ -1,9 +1,11 @@
 #include "node/admin/bulk/attribute_fields.h"
 
+#include "base/split.h"
 #include "node/admin/accounts/rooms.h"
 #include "node/admin/accounts/sender_policy.h"
 #include "node/admin/accounts/shared_mailbox.h"
 #include "node/admin/bulk/apply_hosted.h"
+#include "node/admin/common/account_fields.h"
 #include "node/admin/directory/directory.h"
 #include "node/admin/directory/oidc.h"
 #include "node/admin/domains/branding.h"
@@ -62,6 +64,58 @@ static const char *on_off_read(const json_t *given, struct buf *out)
     return NULL;
 }
 
+/* For the settings that have one strict value, and others that allow more or defer to a default. */
+static bool switch_loosens(struct slice present, struct slice wanted)
+{
+    const struct slice value = wanted.n ? wanted : present;
+    const bool is_strict = slice_eq(value, SLICE_LITERAL("off")) || slice_eq(value, SLICE_LITERAL("required"));
+    return wanted.n ? !is_strict : is_strict;
+}
+
+static bool suspension_loosens(struct slice present, struct slice)
+{
+    return slice_eq(present, SLICE_LITERAL(SUSPENDED_DEFER));
+}
+
+static bool networks_loosen(struct slice present, struct slice wanted)
+{
+    for (const char *const *scope = network_scopes + 1; *scope; scope++)
+        if (!networks_cover(network_limits_find((struct network_limits){.user = present}, *scope, nullptr),
+                            network_limits_find((struct network_limits){.user = wanted}, *scope, nullptr)))
+            return true;
+    return false;
+}
+
+static bool totp_policy_loosens(struct slice present, struct slice wanted)
+{
+    for (struct slice role; !slice_eq(wanted, SLICE_LITERAL("all")) && (role = slice_word(&present)).n > 0;) {
+        bool stays = false;
+        for (struct slice rest = wanted; rest.n > 0 && !stays;)
+            stays = slice_eq(slice_word(&rest), role);
+        if (!stays)
+            return true;
+    }
+    return false;
+}
+
+static bool list_grows(struct slice present, struct slice wanted)
+{
+    while (wanted.n > 0)
+        if (!admin_targets_have(present, split_next(&wanted, 0)))
+            return true;
+    return false;
+}
+
+static bool senders_loosen(struct slice present, struct slice wanted)
+{
+    return present.n > 0 && list_grows(present, wanted);
+}
+
+static bool provider_returns(struct slice present, struct slice)
+{
+    return present.n == 0;
+}
+
 const struct attribute_field attribute_fields[] = {
     {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read, .advisory = true},
     {"shared_mailbox", SCOPE_USER, SHARED_MAILBOX_ATTRIBUTE, .value_read = shared_mailbox_field_read,
@@ -69,31 +123,38 @@ const struct attribute_field attribute_fields[] = {
     {"room", SCOPE_USER, ROOM_ATTRIBUTE, .value_read = room_field_read, .value_write = room_field_write,
      .format = room_field_format},
     {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
-     .value_read = on_off_read, .entry_format = protocol_format, .notify = true},
+     .value_read = on_off_read, .entry_format = protocol_format, .notify = true, .loosens = switch_loosens,
+     .command = "user protocols or domain protocols"},
     {"networks", SCOPE_USER | SCOPE_DOMAIN, NETWORKS_ATTRIBUTE, .value_read = networks_field_read,
-     .value_write = networks_field_write, .needs = STORE_FORMAT_NETWORKS, .notify = true},
+     .value_write = networks_field_write, .needs = STORE_FORMAT_NETWORKS, .notify = true, .loosens = networks_loosen,
+     .command = "user networks or domain networks"},
     {"app_passwords", SCOPE_USER, APP_PASSWORDS_ATTRIBUTE, .value_read = app_passwords_field_read,
      .value_write = app_passwords_field_write, .objection = app_passwords_field_objection,
      .format = app_passwords_format, .notify = true, .secret = true},
     {"app_password_policy", SCOPE_ANY, APP_PASSWORD_POLICY_ATTRIBUTE, .value_read = app_password_policy_field_read,
-     .notify = true},
+     .notify = true, .loosens = switch_loosens, .command = "user app-password policy"},
     {"totp_required", SCOPE_CLUSTER | SCOPE_DOMAIN, SECOND_FACTOR_ATTRIBUTE, .value_read = totp_policy_field_read,
-     .value_write = admin_words, .needs = STORE_FORMAT_SECOND_FACTOR, .notify = true},
+     .value_write = admin_words, .needs = STORE_FORMAT_SECOND_FACTOR, .notify = true, .loosens = totp_policy_loosens,
+     .command = "user totp policy"},
     {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
      .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
     {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},
     {"oidc", SCOPE_DOMAIN, ATTRIBUTE_OIDC, .value_read = oidc_field_read, .value_write = oidc_field_write,
-     .notify = true},
+     .notify = true, .loosens = provider_returns, .command = "oidc set"},
     {"directory", SCOPE_DOMAIN, ATTRIBUTE_LDAP, .value_read = directory_field_read,
-     .value_write = directory_field_write, .format = directory_field_format, .notify = true},
+     .value_write = directory_field_write, .format = directory_field_format, .notify = true,
+     .loosens = provider_returns, .command = "directory set"},
     {"quota", SCOPE_DOMAIN, DOMAIN_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"user_quota", SCOPE_DOMAIN, DOMAIN_USER_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"max_users", SCOPE_DOMAIN, DOMAIN_MAX_USERS, .value_read = hosted_max_users_read,
      .value_write = hosted_count_write, .before_users = true},
     {"rate", SCOPE_DOMAIN, DOMAIN_RATE, .value_read = hosted_rate_read, .value_write = hosted_count_write},
-    {"suspended", SCOPE_DOMAIN, DOMAIN_SUSPENDED, .value_read = hosted_suspended_read, .notify = true},
-    {"senders", SCOPE_ALIAS, ATTRIBUTE_LIST_SENDERS, .value_read = list_senders_field_read, .value_write = admin_texts},
-    {"send_as", SCOPE_ALIAS, ATTRIBUTE_LIST_SEND_AS, .value_read = list_send_as_field_read, .value_write = admin_texts},
+    {"suspended", SCOPE_DOMAIN, DOMAIN_SUSPENDED, .value_read = hosted_suspended_read, .notify = true,
+     .loosens = suspension_loosens, .command = "domain resume"},
+    {"senders", SCOPE_ALIAS, ATTRIBUTE_LIST_SENDERS, .value_read = list_senders_field_read, .value_write = admin_texts,
+     .loosens = senders_loosen, .command = "alias permit"},
+    {"send_as", SCOPE_ALIAS, ATTRIBUTE_LIST_SEND_AS, .value_read = list_send_as_field_read, .value_write = admin_texts,
+     .loosens = list_grows, .command = "alias permit"},
     {"sender_rules", SCOPE_ANY, SENDER_ENTRY_PREFIX, .entry_read = sender_pattern_read,
      .value_read = sender_entry_field_read, .value_write = sender_entry_field_write,
      .format = sender_entry_field_format},

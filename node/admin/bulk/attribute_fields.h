@@ -28,6 +28,10 @@ struct attribute_field {
     json_t *(*value_write)(struct slice stored); /* a new reference; NULL: admin_text */
     /* Optional, for a user's single value: why apply must not store it in this existing account, or NULL. */
     const char *(*objection)(struct store_view *v, const struct store_account *account, struct slice value);
+    /* Optional, for a field that limits access: whether `wanted` allows more than `present`. Each may be empty. Such a change is
+     * withheld if it brings back an earlier value, or drops an entry. */
+    bool (*loosens)(struct slice present, struct slice wanted);
+    const char *command; /* with `loosens`: the mailctl command that sets the field */
     /* Optional: the data format that a value needs. */
     uint32_t (*format)(struct slice stored);
     uint32_t (*entry_format)(const char *attribute); /* likewise for an entry, by its full name */

@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "node/identity/access/role_grant.h"
 #include "node/admin/bulk/apply_type.h"
+#include "store/revocations.h"
 #include "node/admin/roles/role_change.h"
 
 #define WHAT "the role"
@@ -106,6 +107,21 @@ static bool grants_equal(const struct grant *a, const struct grant *b)
     return equal;
 }
 
+/* A role that the user has lost returns only as a demotion. */
+static bool is_withheld(struct apply *a, struct store_view *v, const char *address, const struct grant *wanted,
+                        const struct grant *present)
+{
+    struct principal holder = {};
+    struct buf value = {};
+    if (present)
+        grant_to_principal(present, &holder);
+    grant_encode(wanted, &value);
+    const bool is_revoked = store_is_revoked(v, slice_str(address), grant_digest("role", buf_slice(&value)));
+    buf_close(&value);
+    return is_revoked && !(present && wanted->role <= present->role && grant_is_within(wanted, &holder)) &&
+           apply_withhold(a, address, "role grant", "the role %s, which was revoked", admin_role_name(wanted->role));
+}
+
 static void role_plan(struct apply *a, struct store_view *v, const struct apply_line *line)
 {
     struct store_account account;
@@ -122,7 +138,8 @@ static void role_plan(struct apply *a, struct store_view *v, const struct apply_
     if (strcmp(role, "none") == 0) {
         if (exists)
             change_add(a, change, NULL, true);
-    } else if (grant_read(a, v, line, role, &wanted) && !(exists && grants_equal(&wanted, &present))) {
+    } else if (grant_read(a, v, line, role, &wanted) && !(exists && grants_equal(&wanted, &present)) &&
+               !is_withheld(a, v, address, &wanted, exists ? &present : nullptr)) {
         change_add(a, change, &wanted, exists);
     }
 }

@@ -2,7 +2,11 @@
 
 #include "base/json.h"
 #include "node/admin/common/attributes.h"
+#include "node/admin/common/commands.h"
+#include "node/admin/steps.h"
 #include "node/core/cluster/sealed.h"
+#include "node/identity/auth/password.h"
+#include "node/identity/auth/session_credential.h"
 #include "node/identity/directory/ldap/client_cert.h"
 #include "node/identity/directory/ldap/diagnosis.h"
 #include "node/identity/directory/ldap/service.h"
@@ -262,11 +266,53 @@ static void directory_set(struct admin_call *c)
     buf_close(&after);
 }
 
-static void directory_remove(struct admin_call *c)
+admin_command *directory_password_end(struct arena *arena, const struct store_account *a)
+{
+    Merlion__Command *command = command_new(arena, MERLION__COMMAND__OP_USER_SET);
+    Merlion__UserSet *op = command->user_set = arena_alloc(arena, sizeof *op);
+    merlion__user_set__init(op);
+    op->address = arena_str(arena, a->address);
+    op->password = arena_alloc(arena, PASSWORD_HASH_MAX);
+    password_hash_unknown(op->password);
+    op->keep_login = true; /* the app passwords stay */
+    return command;
+}
+
+static bool account_take(void *arg, const struct store_account *a)
+{
+    *(struct store_account *)arg = *a;
+    return false;
+}
+
+/* False: the call has failed. */
+static bool local_passwords_end(struct admin_call *c, const char *domain)
+{
+    char after[ADMIN_ADDRESS_MAX] = "";
+    for (struct store_view *v; (v = admin_view(c));) {
+        struct store_account a = {};
+        struct arena arena = {};
+        struct admin_outcome outcome = {};
+        store_account_each(v, slice_str(domain), slice_str(after), account_take, &a);
+        if (!a.id)
+            return true;
+        (void)snprintf(after, sizeof after, "%.*s", (int)a.address.n, (const char *)a.address.p);
+        int rc =
+            account_uses_directory(v, &a, nullptr) ? admin_try(c, directory_password_end(&arena, &a), &outcome) : 0;
+        arena_close(&arena);
+        if (rc && rc != ERR_NOTFOUND) {
+            admin_fail(c, rc, "the directory is still connected: run the command again",
+                       "cannot end the local password of %s: %s", after, outcome.why.text);
+            break;
+        }
+    }
+    return false;
+}
+
+ADMIN_COROUTINE(directory_remove)
 {
     struct admin_scope scope;
     struct buf before = {0};
-    if (stored_find(c, true, &scope, &before))
+    if (stored_find(c, true, &scope, &before) && local_passwords_end(c, scope.name))
         stored_replace(c, &scope, buf_slice(&before), SLICE_LITERAL(""));
     buf_close(&before);
 }
@@ -497,8 +543,8 @@ ADMIN_OPERATION(directory_remove, 820, directory_remove,
     .audit = AUDIT_FIRST,
     .preview = PREVIEW(directory_removal),
     .summary = "Disconnect a domain from its directory",
-    .about = "The sync stops, and directory passwords are no longer accepted. Accounts, aliases and mail stay. Give the "
-             "users local passwords with `mailctl user passwd`.",
+    .about = "The sync stops, and directory passwords are no longer accepted. Accounts, aliases and mail stay. A local "
+             "password from before the directory does not return: give the users new ones with `mailctl user passwd`.",
     .manual = "guide/directory.md",
     .examples = "mailctl directory remove example.org\n",
     .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "the mail domain"}},

@@ -10,4 +10,7 @@ const char *directory_field_read(const json_t *given, struct buf *out);
 uint32_t directory_field_format(struct slice stored);
 json_t *directory_field_write(struct slice stored);
 
+/* The command that replaces a directory user's local password, which would otherwise apply again without the directory. */
+admin_command *directory_password_end(struct arena *arena, const struct store_account *a);
+
 #endif

@@ -271,8 +271,8 @@ void admin_directory_user_detach(struct arena *a, struct Merlion__AttributesSet 
         attributes_command_add(a, set, owner_account(account), slice_str(names[i]), slice_str(""));
 }
 
-/* Removes an attribute of the user in the argument "address", if that came from a directory. */
-static void attribute_clear(struct admin_call *c, const char *name, admin_handler *then)
+/* Sets an attribute of the user in the argument "address", if that came from a directory. A value only replaces another. */
+static void attribute_set(struct admin_call *c, const char *name, const char *value, admin_handler *then)
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct store_account account;
@@ -283,23 +283,24 @@ static void attribute_clear(struct admin_call *c, const char *name, admin_handle
         return;
     bool managed = store_account_find(v, admin_lower(admin_arg_string(&c->request, "address"), lower), &account) == 0 &&
                    attribute_value(v, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID).n > 0;
-    if (!managed) {
+    if (!managed || (value[0] && attribute_value(v, owner_account(account.id), name).n == 0)) {
         then(c);
         return;
     }
     attributes_command_add(a, attributes_command(a, &command), owner_account(account.id), slice_str(name),
-                           slice_str(""));
+                           slice_str(value));
     admin_propose_first(c, &command, "address", then);
 }
 
 void admin_directory_lock_take(struct admin_call *c, admin_handler *then)
 {
-    attribute_clear(c, ATTRIBUTE_DIRECTORY_LOCK, then);
+    const bool only_sending = admin_arg_bool(&c->request, "only_sending"); /* it begins when the sync lifts its lock */
+    attribute_set(c, ATTRIBUTE_DIRECTORY_LOCK, only_sending ? DIRECTORY_LOCK_NO_SENDING : "", then);
 }
 
 void admin_directory_lockout_clear(struct admin_call *c, admin_handler *then)
 {
-    attribute_clear(c, LOCKOUT_ATTRIBUTE, then);
+    attribute_set(c, LOCKOUT_ATTRIBUTE, "", then);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -193,7 +193,8 @@ static void domain_postmaster(struct admin_call *c)
 
 /* ---- suspension ---- */
 
-static void suspension_set(struct admin_call *c, const char *value)
+/* only_from: NULL, or the only value that is replaced. */
+static void suspension_set(struct admin_call *c, const char *value, const char *only_from)
 {
     struct admin_scope scope;
     struct arena *arena = admin_arena(c);
@@ -202,8 +203,13 @@ static void suspension_set(struct admin_call *c, const char *value)
         return;
     Merlion__AttributesSet *set = attributes_command(arena, &command);
     set->notify = true;
-    attributes_command_add(arena, set, scope.owner, SLICE_LITERAL(DOMAIN_SUSPENDED), slice_str(value));
-    if (value[0])
+    Merlion__AttributeChange *change =
+        attributes_command_add(arena, set, scope.owner, SLICE_LITERAL(DOMAIN_SUSPENDED), slice_str(value));
+    if (only_from) {
+        attribute_change_expect(arena, change, slice_str(only_from));
+        change->optional = true;
+    }
+    if (value[0] && !admin_arg_bool(&c->request, "only_receiving"))
         web_logins_end_domain(arena, set, scope.owner);
     c->finish = admin_confirm_on_all;
     admin_propose(c, &command, "name", "see: mailctl domain list");
@@ -211,12 +217,14 @@ static void suspension_set(struct admin_call *c, const char *value)
 
 static void domain_suspend(struct admin_call *c)
 {
-    suspension_set(c, admin_arg_bool(&c->request, "defer_mail") ? SUSPENDED_DEFER : SUSPENDED_ACCEPT);
+    const bool defers = admin_arg_bool(&c->request, "defer_mail");
+    suspension_set(c, defers ? SUSPENDED_DEFER : SUSPENDED_ACCEPT, defers ? nullptr : "");
 }
 
 static void domain_resume(struct admin_call *c)
 {
-    suspension_set(c, "");
+    const bool stays = admin_arg_bool(&c->request, "only_receiving");
+    suspension_set(c, stays ? SUSPENDED_ACCEPT : "", stays ? SUSPENDED_DEFER : nullptr);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -271,7 +279,8 @@ ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
     .preview = PREVIEW(suspension),
     .summary = "Stop all logins and sending for a domain",
     .about = "Closes the sessions of the domain's users on all nodes. Inbound mail is still delivered. With --defer-mail it "
-             "is temporarily rejected instead, and senders give up after some days. The users' own states do not change.",
+             "is temporarily rejected instead, and senders give up after some days. The users' own states do not change. "
+             "Mail that is being deferred stays so until `mailctl domain resume`.",
     .manual = "guide/domains.md",
     .examples = "mailctl domain suspend example.org\nmailctl domain suspend example.org --defer-mail\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
@@ -288,7 +297,8 @@ ADMIN_OPERATION(domain_resume, 280, domain_resume,
     .about = "Users who were locked individually stay locked.",
     .manual = "guide/domains.md",
     .examples = "mailctl domain resume example.org\n",
-    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}},
-    .done = "%s is active.\n",
+    .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"},
+             {"only_receiving", ADMIN_BOOL, .help = "only end --defer-mail; logins and sending stay suspended"}},
+    .done = "Resumed %s.\n",
     .route = {"POST", "/domains/{name}/resume", "{name, " UNREACHED "}"},
     .access = {BY_NAME})

@@ -40,7 +40,9 @@ void lifecycle_profile_remember(struct lifecycle *l, json_t *was, Merlion__Comma
 Merlion__Command *lifecycle_profile_leave(struct lifecycle *l)
 {
     bool needs_mail = json_object_size(lifecycle_todo(l, "forward")) || json_object_size(lifecycle_todo(l, "reply"));
-    return l->account.state == ACCOUNT_LOCKED && !needs_mail ? NULL : state_next(l, ACCOUNT_NO_LOGIN);
+    if (account_logs_in(l->account.state))
+        return lock_command(&l->arena, l->view, l->account.address, ACCOUNT_NO_LOGIN);
+    return needs_mail ? state_next(l, ACCOUNT_NO_LOGIN) : NULL;
 }
 
 Merlion__Command *lifecycle_profile_reinstate(struct lifecycle *l)
@@ -55,15 +57,13 @@ Merlion__Command *lifecycle_profile_reinstate(struct lifecycle *l)
                          slice_str(was == ACCOUNT_ACTIVE ? DIRECTORY_LOCK_ACTIVE : DIRECTORY_LOCK_NO_SENDING));
 }
 
-/* A directory user's local hash is replaced too, because it applies again when the directory is removed. */
 Merlion__Command *lifecycle_profile_secure(struct lifecycle *l)
 {
     const struct store_account *a = &l->account;
     if (!account_logs_in(a->state) && slice_eq(a->password, slice_str(l->call->password)))
         return NULL;
     memset(l->parts, 0, sizeof l->parts); /* the thief may have changed any of them until now */
-    Merlion__Command *command =
-        state_command(&l->arena, a->address, a->state == ACCOUNT_LOCKED ? ACCOUNT_LOCKED : ACCOUNT_NO_LOGIN);
+    Merlion__Command *command = lock_command(&l->arena, l->view, a->address, ACCOUNT_NO_LOGIN);
     command->user_set->password = l->call->password;
     return command;
 }

@@ -11,7 +11,7 @@ enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
 
 struct skipped {
     json_t *notes;
-    json_int_t n, removed, over_quota, conflicts;
+    json_int_t n, removed, over_quota, conflicts, withheld;
 };
 
 static void skipped_add(void *context, struct slice address)
@@ -49,6 +49,15 @@ static void conflict_add(void *context, struct slice room, struct slice uid)
                                            (int)room.n, (const char *)room.p, (int)uid.n, (const char *)uid.p));
 }
 
+static void withheld_add(void *context, struct slice address, const char *what, struct slice name)
+{
+    struct skipped *s = context;
+    if (s->withheld++ < SKIPPED_LISTED_MAX)
+        json_array_append_new(s->notes,
+                              json_sprintf("Withheld from %.*s: %s%s%.*s.", (int)address.n, (const char *)address.p,
+                                           what, name.n ? " " : "", (int)name.n, (const char *)name.p));
+}
+
 static const char quota_hint[] = "Raise the quota or limit of the user or the domain, and run the restore again.";
 static const char unfinished_hint[] = "A re-created user cannot be used until their restore is complete. Run it again, "
                                       "or discard the user with mailctl user remove.";
@@ -60,12 +69,11 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
 {
     bool skipped = s->n + s->removed + s->over_quota + s->conflicts + r->loaded.collections_left > 0;
     if (r->account_made)
-        flow_note(
-            f,
-            json_sprintf(
-                "Re-created %s. The password, app passwords, forward and JMAP identities from the time of the backup "
-                "are in effect again, even if they were changed or revoked later.",
-                o->account ? o->account : "removed users"));
+        flow_note(f, json_sprintf("Re-created %s.", o->account ? o->account : "removed users"));
+    if (s->withheld)
+        flow_note(f,
+                  json_string("What is withheld was revoked after the backup. To give access again, use mailctl user "
+                              "passwd, user unlock, user forward or share add."));
     if (r->unfinished) {
         flow_note(f, json_string(unfinished_hint));
         f->hint = unfinished_hint;
@@ -166,6 +174,7 @@ static void restore_run(struct flow *f, bool mail_only)
                                     .removed = removed_add,
                                     .over_quota = over_quota_add,
                                     .conflict = conflict_add,
+                                    .withheld = withheld_add,
                                     .arg = &skipped};
     struct restore_result r;
     f->place.place.salvage = &f->place.reading;
@@ -178,6 +187,7 @@ static void restore_run(struct flow *f, bool mail_only)
                           skipped.n + skipped.removed, "subfolders_left_out", (json_int_t)r.subfolders_left,
                           "losses_file", r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
     json_object_set_new(f->answer, "over_quota_users", json_integer(skipped.over_quota));
+    json_object_set_new(f->answer, "withheld", json_integer(skipped.withheld));
     if (!mail_only)
         json_object_update_new(f->answer, json_pack("{s:I, s:I, s:I}", "item_count", (json_int_t)r.loaded.items,
                                                     "booking_conflicts", (json_int_t)skipped.conflicts,
@@ -258,7 +268,7 @@ static void restore(struct admin_call *c)
     {"over_quota_users", "USERS OVER QUOTA", ADMIN_NUMBER}
 
 /* Result: {restored, present, repaired, lost, account_made, skipped_users, over_quota_users, subfolders_left_out,
- * item_count, booking_conflicts, collections_left_out, losses_file, notes}, and with --retained-domain the unmerged_* counts. */
+ * withheld, item_count, booking_conflicts, collections_left_out, losses_file, notes}, and with --retained-domain the unmerged_* counts. */
 ADMIN_OPERATION(backup_restore, 1290, restore,
     .name = "backup restore",
     .audit = AUDIT_FIRST,
@@ -267,6 +277,8 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
     .about = "Adds missing mail, calendars and contacts to the running cluster and changes nothing that exists. Messages that are already in "
              "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
              "needs free disk space for the backup's metadata (STATE in `mailctl backup list`).\n\n"
+             "What was revoked after the backup does not return, such as a changed password, an app password or a forward, "
+             "and a later lock stays. The output names each (JSON: `withheld` counts them).\n\n"
              "A recreated user stays hidden until they are complete. If the restore is interrupted, run it again.\n\n"
              "--since and --until select by the time a message was saved to its mailbox, not by its date. "
              "--mailbox leaves out subfolders, and says so, unless --subfolders is given.\n\n"
@@ -314,7 +326,7 @@ ADMIN_OPERATION(user_restore, 545, restore,
     .columns = {{"restored", "RESTORED", ADMIN_NUMBER}, {"present", "THERE ALREADY", ADMIN_NUMBER}},
     .route = {"POST", "/users/{user}/restore",
               "{restored:int, present:int, repaired:int, lost:int, subfolders_left_out:int, account_made:bool, skipped_users:int, "
-              "over_quota_users:int, losses_file:string|null}"},
+              "over_quota_users:int, withheld:int, losses_file:string|null}"},
     .access = {ADMINISTRATORS_ONLY})
 
 ADMIN_OPERATION(storage_backup_restore, 1460, restore,

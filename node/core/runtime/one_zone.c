@@ -46,8 +46,8 @@ static bool attributes_are_exempt(const Merlion__AttributesSet *op)
 
 static bool is_only_a_lock(const Merlion__UserSet *op)
 {
-    return op->has_locked && !(op->password && op->password[0]) && !op->has_quota && !op->has_quota_messages &&
-           !op->has_held && !op->has_keep_days;
+    return (op->has_locked || op->locked) && !(op->password && op->password[0]) && !op->has_quota &&
+           !op->has_quota_messages && !op->has_held && !op->has_keep_days;
 }
 
 /* Identity/get creates and destroys these as the user's addresses change. A client can only update them. */

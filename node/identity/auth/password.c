@@ -224,3 +224,11 @@ struct login_proof password_proof(struct slice password, uint64_t account, struc
     buf_close(&salt);
     return proof;
 }
+
+void password_hash_unknown(char out[PASSWORD_HASH_MAX])
+{
+    uint8_t password[32];
+    random_bytes(password, sizeof password);
+    ENSURE(password_hash_random(slice_make(password, sizeof password), out) == 0);
+    mem_wipe(password, sizeof password);
+}

@@ -21,6 +21,8 @@ int password_hash(struct slice password, unsigned cost, char out[PASSWORD_HASH_M
 /* Of one that was made at random, from 100 bits: guessing those is hopeless, so little work is enough, and a loop can bear it.
  * password_is_weak: the first login gives it a usual hash. */
 int password_hash_random(struct slice password, char out[PASSWORD_HASH_MAX]);
+/* The hash of a password that nobody knows. */
+void password_hash_unknown(char out[PASSWORD_HASH_MAX]);
 /* Never on a loop. Constant time in the password; for an `encoded` that is empty or unreadable (then false) the work of
  * `cost`, so that an unknown user answers like a wrong password. user: the address, which is part of some imported hashes. */
 bool password_verify(struct slice password, struct slice encoded, struct slice user, unsigned cost);

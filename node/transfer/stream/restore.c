@@ -151,6 +151,13 @@ static int booking_filter(struct load_target *target, Merlion__DavChange *put, b
     return 0;
 }
 
+static void withheld_report(struct load_target *target, const char *what, struct slice name)
+{
+    const struct restoring *r = container_of(target, struct restoring, target.target);
+    if (r->o->withheld)
+        r->o->withheld(r->o->arg, r->transfer.head.ref.address, what, name);
+}
+
 /* ---- accounts ---- */
 
 static bool is_over_quota(int rc)
@@ -363,6 +370,7 @@ static int accounts_restore(struct restoring *r, struct services *s)
                                        .e = r->e};
     restore_target_init(&r->target);
     r->target.target.booking_check = booking_filter;
+    r->target.target.withheld = withheld_report;
     losses_begin(&result->losses, r->o->scratch.data, LOSSES_OF_RESTORE);
     if (r->o->account)
         r->status = one_restore(r);

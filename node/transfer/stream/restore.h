@@ -31,6 +31,8 @@ struct restore_order {
     void (*over_quota)(void *arg, struct slice address, const char *why);
     /* Called for each booking that an existing room does not get back, because its time is taken. */
     void (*conflict)(void *arg, struct slice room, struct slice uid);
+    /* Called for each thing of the user that is left out, because it has been revoked since the backup. */
+    void (*withheld)(void *arg, struct slice address, const char *what, struct slice name);
     void *arg;
 };
 struct restore_result {

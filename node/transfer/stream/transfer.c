@@ -2,9 +2,13 @@
 #include "node/transfer/stream/transfer.h"
 
 #include "node/core/cluster/setting.h"
+#include "node/identity/auth/password.h"
+#include "node/identity/auth/totp_state.h"
+#include "store/attribute_value.h"
 #include "store/dav_restore.h"
 #include "store/domains.h"
 #include "store/hidden.h"
+#include "store/revocations.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -76,6 +80,29 @@ static int user_set_prepare(struct account_transfer *t, Merlion__UserSet *op)
     return 0;
 }
 
+/* Of the account that is being loaded. The view must be open. */
+static struct revocations revocations_get(const struct account_load *l)
+{
+    struct store_account a;
+    return store_account_get_any(l->view, l->account, &a) ? (struct revocations){}
+                                                          : store_revocations(l->view, a.address);
+}
+
+/* The limits that the user had when they were removed come first, because the stream only adds what is missing. */
+static int limits_load(struct account_load *l)
+{
+    Merlion__Command command;
+    Merlion__AttributesSet *set = attributes_command(&l->arena, &command);
+    if (!load_view(l))
+        return ERR_UNAVAILABLE;
+    for (struct reader in = {.in = revocations_get(l).limits}; in.in.n > 0 && !in.failed;) {
+        const struct slice name = read_bytes(&in, ATTRIBUTE_NAME_MAX);
+        attributes_command_add(&l->arena, set, owner_account(l->account), name, read_bytes(&in, ATTRIBUTE_VALUE_MAX));
+        l->was_secured |= slice_eq(name, SLICE_LITERAL("credentials.revoked"));
+    }
+    return set->n_changes ? load_commit(l, &command, nullptr) : 0;
+}
+
 static int account_begin(struct account_transfer *t)
 {
     struct account_load *l = &t->load;
@@ -91,7 +118,8 @@ static int account_begin(struct account_transfer *t)
     if (rc)
         return rc;
     setting_command(&identity, account_identity_setting(l->account, name), t->head.ref.identity);
-    return load_commit(l, &identity.command, NULL);
+    rc = load_commit(l, &identity.command, NULL);
+    return rc ? rc : limits_load(l);
 }
 
 /* Gives the account the DAV URLs of its original, unless another account has them. */
@@ -112,9 +140,34 @@ static int identity_index(struct account_load *l)
     return load_commit(l, &entry.command, NULL);
 }
 
+/* Keeps a password that was changed since from returning, and one that would lack the user's later second factor. */
+static void revocations_apply(struct account_transfer *t)
+{
+    struct account_load *l = &t->load;
+    const struct revocations list = revocations_get(l);
+    struct slice totp = attribute_value(l->view, owner_account(l->account), ATTRIBUTE_TOTP);
+    const bool lacks_factor =
+        list.factor && list.factor != attribute_grant_next(SLICE_LITERAL(ATTRIBUTE_TOTP), totp, &(size_t){0}, &totp);
+    if (lacks_factor || revocations_have_password(&list, t->head.password)) {
+        char hash[PASSWORD_HASH_MAX];
+        password_hash_unknown(hash);
+        t->head.password = arena_copy(&t->arena, slice_str(hash));
+        load_withhold(
+            l, lacks_factor ? "the password, because the backup lacks the user's later second factor" : "the password",
+            SLICE_LITERAL(""));
+    }
+    if (account_state_is_stricter(list.state, t->head.state)) {
+        t->head.state = list.state;
+        load_withhold(l, "the access that a later lock has ended", SLICE_LITERAL(""));
+    }
+}
+
 static int account_activate(struct account_transfer *t)
 {
     Merlion__UserSet op = MERLION__USER_SET__INIT;
+    if (!load_view(&t->load))
+        return ERR_UNAVAILABLE;
+    revocations_apply(t);
     /* An empty one would leave the marker. */
     op.password = t->head.password.n ? arena_str(&t->arena, t->head.password) : "!";
     op.has_locked = true;

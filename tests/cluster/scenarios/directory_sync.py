@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from support.cluster import PASSWORD, check, wait_for
 from support.ldap import Proxy, Slapd
+from support.logins import imap_login
 from support.mail import Imap, Smtp, until
 from support.smtp import send
 
@@ -246,6 +247,11 @@ def second_domain(w):
     check("sales@example.edu" in w.ctl("alias", "list").stdout, "no alias in the second domain")
     w.send("sales", "example.edu")
     w.slapd.modify(w.slapd.dn("kim"), mail=["kim@home.example", "kim@example.edu"])
+    w.ctl("domain", "networks", DOMAIN, "--all", "127.0.0.0/8", "--yes")
+    w.ctl("directory", "sync", "example.edu")
+    said = w.ctl("directory", "status", "example.edu").stdout
+    check("user networks" in said and at("kim") in w.users(), f"a move has ended a limit to networks: {said}")
+    w.ctl("user", "networks", at("kim"), "--all", "127.0.0.0/8", "--yes")
     w.ctl("directory", "sync", "example.edu")
     w.sync()
     w.send("kim")
@@ -261,6 +267,7 @@ def other_domain(w):
     w.ctl("domain", "alias", "add", "example.com", DOMAIN)
     check("has a directory" in w.ctl("domain", "alias", "remove", "example.com", "--yes").stdout, "no note about the directory")
     w.ctl("directory", "remove", DOMAIN, "--yes")
+    check(not imap_login(w.node, at("ann"), PASSWORD)[0], "the local password from before the adoption has returned")
     lee = w.user("lee")
     check((lee["source"], lee["directory"]["state"]) == ("local", "unknown"), str(lee))
     w.ctl("user", "rename", at("lee"), "lee@example.net")

@@ -219,9 +219,8 @@ def export_conditions(t, node):
 def weaker_lock(node):
     ned = f"ned@{OWN}"
     user_add(node, ned)
-    replaced = [ask(node, "user", "lock", ned, *options).get("replaced_state")
-                for options in ([], ["--refuse-mail"], [], [], ["--only-sending"])]
-    check(replaced == [None, None, "locked", None, "no-login"], replaced)
+    kept = [ask(node, "user", "lock", ned, *options).get("kept_state") for options in ([], ["--refuse-mail"], [], ["--only-sending"])]
+    check(kept == [None, None, "locked", "locked"], kept)
 
 
 def customers(node):
@@ -250,7 +249,7 @@ def shared_mailbox(node):
     fails(node, "exists already", "share", "create", desk, ANN)
     fails(node, "shared mailbox", "user", "unlock", desk)
     node.ctl("user", "passwd", desk, "--password-stdin", text=PASSWORD + "\n")
-    node.ctl("apply", "-", text=json.dumps({"user": desk, "state": "active"}))
+    node.ctl("apply", "-", "--restore-access", text=json.dumps({"user": desk, "state": "active"}))
     refused(node, "imap", PASSWORD, user=desk)
     with contextlib.closing(Submit(node, BOB)) as client:
         client.send(desk, [desk], message("desk", desk, desk))

@@ -182,7 +182,7 @@ def full_users(node, folder):
     before = quotas()
     node.ctl("user", "remove", full, "--yes")
     said = node.ctl("restore", folder, "--user", full).stdout
-    check(f"Re-created {full}" in said and "forward" in said, said)
+    check(f"Re-created {full}" in said and "Withheld" not in said, said)
     expect(node, full, {"INBOX": 3}, "a full user was re-created")
     check(quotas() == before and 1024 in before.values(), f"{quotas()}, and before: {before}")
 

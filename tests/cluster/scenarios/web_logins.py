@@ -157,12 +157,12 @@ def endings(a):
         return lambda: a.ctl(*words, **keywords)
 
     def apply(**line):
-        return ctl("apply", "-", text=json.dumps(line) + "\n")
+        return ctl("apply", "-", "--restore-access", text=json.dumps(line) + "\n")
     lock, unlock = ctl("user", "lock", ANN), ctl("user", "unlock", ANN)
     causes = {"passwd": [ctl("user", "passwd", ANN, "--password-stdin", text=PASSWORD + "\n")],
               "kick": [ctl("session", "kick", ANN)],
               "lock": [lock, unlock],
-              "lock, then only sending": [lock, ctl("user", "lock", ANN, "--only-sending"), unlock],
+              "lock, then only sending": [lock, ctl("user", "unlock", ANN, "--except-sending"), unlock],
               "lock by apply": [apply(user=ANN, state="locked"), apply(user=ANN, state="active")],
               "suspension": [ctl("domain", "suspend", "example.org"), ctl("domain", "resume", "example.org")],
               "suspension by apply": [apply(domain="example.org", suspended="accept"), apply(domain="example.org", suspended=None)],

@@ -90,14 +90,14 @@ static void test_apply(void **state)
             "~ setting journal.to: bob@example.org\n"
             "~ setting journal.of: ann@example.org example.org\n");
     applies(&f,
-            "{\"user\": \"bob@example.org\", \"quota\": \"5G\", \"state\": \"active\", \"password\": \"it has one "
+            "{\"user\": \"bob@example.org\", \"quota\": \"5G\", \"state\": \"locked\", \"password\": \"it has one "
             "already\"}\n"
             "{\"user\": \"ann@example.org\", \"state\": \"locked\", \"held\": false}\n"
             "{\"alias\": \"info@example.org\", \"targets\": [\"x@else.com\", \"bob@example.org\"]}\n"
             "{\"domain\": \"example.org\", \"catch_all\": null}\n"
             "{\"setting\": \"postmaster\", \"value\": \"\"}\n",
             "~ domain example.org: catch-all ann@example.org -> none\n"
-            "~ user bob@example.org: quota none -> 5G, no-login -> active\n"
+            "~ user bob@example.org: quota none -> 5G, no-login -> locked\n"
             "~ user ann@example.org: active -> locked, deleted mail retention legal hold, then 90 days -> 90 days\n"
             "~ alias info@example.org: +bob@example.org, -ann@example.org\n"
             "~ setting postmaster: the default\n");
@@ -105,6 +105,10 @@ static void test_apply(void **state)
             "~ user ann@example.org: quota 10G -> 1G, messages default -> 500\n");
     applies(&f, "{\"user\": \"ann@example.org\", \"messages\": \"default\"}\n",
             "~ user ann@example.org: messages 500 -> default\n");
+    struct apply *a = planned(&f, "{\"user\": \"bob@example.org\", \"state\": \"active\"}\n", false, -1);
+    expect(&a->shown, "! withheld from bob@example.org: the change from locked to active; use mailctl user unlock\n");
+    assert_int_equal(apply_count(a), 0);
+    apply_free(a);
     fx_close(&f);
 }
 

@@ -1,9 +1,11 @@
 /* Turns the changes of a plan into commands. The store's commands name users by address and have few conditions, so each step
  * first checks in a fresh view that its user or alias is still the one that was planned for. */
 #include "base/arena_take.h"
+#include "node/identity/auth/session_credential.h"
 #include "node/identity/auth/web_login.h"
 #include "node/identity/directory/address_tenure.h"
 #include "node/identity/directory/sync/internal.h"
+#include "store/safe_defaults.h"
 
 struct step {
     const struct sync_plan *plan;
@@ -137,14 +139,25 @@ static enum sync_step state_set(const struct step *s, enum account_state state)
     op->locked = op->keep_mail = state != ACCOUNT_ACTIVE;
     op->keep_login = state == ACCOUNT_NO_SENDING;
     op->if_active = s->account.state == ACCOUNT_ACTIVE;
+    if (s->change->phase == SYNC_LOCK && store_view_format(s->view) >= STORE_FORMAT_SAFE_DEFAULTS)
+        op->has_locked = false; /* a stricter lock that comes meanwhile stays */
     return SYNC_STEP_COMMAND;
 }
 
+/* The local password ends, so that no backup, export or later disconnection can bring it back. */
 static enum sync_step adopt_step(struct step *s, size_t step)
 {
-    if (step > 0)
+    if (step > 1)
         return SYNC_STEP_DONE;
-    return user_find(s, s->change->address) ? attributes_set(s) : SYNC_STEP_STALE;
+    if (step == 0)
+        return user_find(s, s->change->address) ? attributes_set(s) : SYNC_STEP_STALE;
+    if (store_account_find(s->view, slice_str(s->change->address), &s->account) != 0 ||
+        !account_uses_directory(s->view, &s->account, nullptr))
+        return SYNC_STEP_NONE;
+    Merlion__UserSet *op = user_set(s);
+    op->password = text(s->plan->password);
+    op->keep_login = true; /* the app passwords stay */
+    return SYNC_STEP_COMMAND;
 }
 
 /* The mark is set before the lock and removed after it, so no lock of the sync ever passes for an administrator's. */

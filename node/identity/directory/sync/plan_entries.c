@@ -1,4 +1,5 @@
 /* Validates the entries of a snapshot, matches them with accounts by id, and decides who gets a contested address. */
+#include "node/identity/auth/networks.h"
 #include "node/identity/directory/sync/internal.h"
 #include "store/domain_limits.h"
 
@@ -197,10 +198,31 @@ static struct user *sibling_user_find(struct planner *p, const struct subject *s
     return u && (u->sibling->unique_ids || address_find(p, s, u->account.address).n) ? u : NULL;
 }
 
+/* The rule of networks_move_check, with no administrator to decide. The user's own lists are such a decision. */
+static bool leaves_network_limits(const struct planner *p, const struct user *u)
+{
+    const struct network_limits before = network_limits_of_user(p->view, &u->account);
+    const struct network_limits target = network_limits_of_owner(p->view, owner_domain(slice_str(p->options->domain)));
+    for (const char *const *scope = network_scopes + 1; *scope; scope++) {
+        const struct slice from =
+            network_limits_find((struct network_limits){.domain = before.domain}, *scope, nullptr);
+        const struct slice to = network_limits_find(target, *scope, nullptr);
+        const struct slice after =
+            network_limits_find((struct network_limits){before.user, target.domain}, *scope, nullptr);
+        if (!networks_cover(network_limits_find(before, *scope, nullptr), after) ||
+            (!networks_cover(to, from) && !networks_cover(to, after)))
+            return true;
+    }
+    return false;
+}
+
 static const char *move_obstacle(const struct planner *p, const struct user *u)
 {
     if (!u->sibling->same_servers)
         return "the two domains list different servers";
+    if (leaves_network_limits(p, u))
+        return "it could log in from networks that one of the domains forbids: set its lists with mailctl user "
+               "networks";
     bool active = store_domain_suspension(p->view, slice_str(u->sibling->domain)) == DOMAIN_ACTIVE;
     return active ? NULL : "its domain is suspended";
 }

@@ -1,0 +1,125 @@
+"""No command that restricts, restores or imports gives access back: locks, old backups, old exports and files of users."""
+import json
+import os
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from support.cluster import PASSWORD, Node, check
+from support.logins import imap_login
+from support.mailctl import ask, fails
+from support.totp import enrolled
+
+DOMAIN, NEW, THIEF = "example.org", "a password that came later", "thief@far.example"
+ANN, BOB, CY, DEE, EVE = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "cy", "dee", "eve"))
+
+
+def logs_in(node: Node, user: str, password: str = PASSWORD) -> bool:
+    return imap_login(node, user, password)[0] is not None
+
+
+def state(node: Node, user: str) -> str:
+    return str(ask(node, "user", "show", user)["state"])
+
+
+def locks(node: Node) -> None:
+    for command, wanted, kept in (("lock --only-sending", "no-sending", None), ("lock", "no-login", None),
+                                  ("lock --only-sending", "no-login", "no-login"), ("lock --refuse-mail", "locked", None),
+                                  ("lock", "locked", "locked"), ("unlock --only-receiving", "no-login", None),
+                                  ("unlock --except-sending", "no-sending", None), ("unlock", "active", None),
+                                  ("unlock --only-receiving", "active", None)):
+        answer = ask(node, "user", *command.split(), ANN)
+        check((state(node, ANN), answer.get("kept_state")) == (wanted, kept), f"{command}: {state(node, ANN)}, {answer}")
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(lambda options: node.ctl("user", "lock", ANN, *options), [["--refuse-mail"], [], ["--only-sending"]] * 2))
+    check(state(node, ANN) == "locked", "of concurrent locks, the strictest does not win")
+    node.ctl("user", "unlock", ANN)
+    for command, wanted in (("suspend --defer-mail", "suspended-deferring"), ("suspend", "suspended-deferring"),
+                            ("resume --only-receiving", "suspended"), ("resume", "active")):
+        node.ctl("domain", *command.split(), DOMAIN)
+        check(ask(node, "domain", "show", DOMAIN)["state"] == wanted, command)
+
+
+def revocations(node: Node, backup: str) -> None:
+    """Ann loses all that the backup and the export have, Cy gets a lock and a limit, Dee a second factor, and Eve nothing."""
+    stolen, kept = (ask(node, "user", "app-password", "add", ANN, name)["password"] for name in ("stolen", "kept"))
+    node.ctl("user", "forward", ANN, THIEF, BOB)
+    node.ctl("sieve", "put", ANN, "rules", "-", "--activate", text=f'redirect "{THIEF}";')
+    node.ctl("share", "add", ANN, BOB)
+    node.ctl("share", "add", BOB, ANN)
+    node.ctl("role", "grant", ANN, "helpdesk")
+    node.ctl("user", "networks", CY, "--all", "127.0.0.0/8,192.0.2.0/24")
+    node.ctl("user", "forward", EVE, BOB)
+    old = node.ctl("export", "--hashes").stdout
+    node.ctl("backup", backup, "--plain")
+
+    node.ctl("user", "app-password", "remove", ANN, "stolen", "--yes")
+    node.ctl("user", "forward", ANN, BOB)
+    node.ctl("sieve", "deactivate", ANN)
+    node.ctl("share", "remove", ANN, BOB, "--yes")
+    node.ctl("share", "remove", BOB, ANN, "--yes")
+    node.ctl("role", "revoke", ANN, "--yes")
+    node.ctl("user", "networks", CY, "--all", "192.0.2.0/24")
+    node.ctl("user", "lock", CY)
+    enrolled(node, DEE)
+    present = node.ctl("export", "--hashes").stdout
+    answer = ask(node, "apply", "-", text=old)
+    check(answer["withheld"] == 8 and node.ctl("export", "--hashes").stdout == present, answer)
+    check(ask(node, "apply", "-", "--restore-access", "--dry-run", text=old)["to_make"] == 8, "--restore-access")
+    check(logs_in(node, ANN, kept) and not logs_in(node, ANN, stolen), "app passwords after an old export")
+
+    def remove_all() -> None:
+        for user in ANN, CY, DEE, EVE:
+            node.ctl("user", "remove", user, "--yes")
+
+    def check_access(how: str) -> None:
+        export = node.ctl("export").stdout
+        lines = [json.loads(line) for line in export.splitlines()]
+        check([(line["forward"], line["targets"]) for line in lines if "forward" in line] == [(ANN, [BOB]), (EVE, [BOB])], export)
+        check(not any("share" in line or "grant" in line or line.get("role") == "active" for line in lines), export)
+        logins = [logs_in(node, *who) for who in ((ANN,), (ANN, stolen), (DEE,), (EVE,))]
+        check(logins == [False, False, False, True] and state(node, CY) == "no-login", f"{how}: {logins}")
+
+    node.ctl("user", "passwd", ANN, "--password-stdin", text=NEW + "\n")
+    remove_all()
+    answer = ask(node, "backup", "restore", backup, "--yes")
+    check(f"Withheld from {ANN}: the forward to {THIEF}." in answer["notes"] and answer["withheld"] >= 8, answer)
+    check_access("restore")
+    node.ctl("user", "unlock", CY)
+    check(not logs_in(node, CY), "a restore has widened a limit to networks")
+    node.ctl("user", "lock", CY)
+    enrolled(node, DEE)
+    remove_all()
+    for attempt in "first", "second":
+        node.ctl("apply", "-", text=old)
+        check_access(f"{attempt} apply")
+
+    node.ctl("user", "remove", ANN, "--yes")
+    deliberate = [{"user": ANN, "password": NEW, "state": "active"}, {"forward": ANN, "targets": ["new@far.example"]}]
+    answer = ask(node, "apply", "-", text="\n".join(map(json.dumps, deliberate)))
+    check(answer["made"] == 2 and "withheld" not in answer and logs_in(node, ANN, NEW), answer)
+
+
+def imports(node: Node, folder: str) -> None:
+    fields = {"far": "allow_nets=192.0.2.0/24", "off": "nologin", "near": "allow_nets=127.0.0.0/8"}
+    for name in fields:
+        for part in "cur", "new":
+            os.makedirs(os.path.join(folder, name, part))
+    with open(path := os.path.join(folder, "passwd"), "w") as f:
+        f.writelines(f"{name}@{DOMAIN}:{{PLAIN}}{PASSWORD}::::::{field}\n" for name, field in fields.items())
+    node.ctl("import", os.path.join(folder, "%n"), "--users", path)
+    check([logs_in(node, f"{name}@{DOMAIN}") for name in fields] == [False, False, True], "import --users")
+    with open(path := os.path.join(folder, "users.csv"), "w") as f:
+        f.write(f"User principal name,Block credential\nfay@{DOMAIN},WAAR\n")
+    fails(node, 'line 2: the value "WAAR"', "user", "import", path)
+
+
+def run(t: Any) -> None:
+    cluster = t.cluster(nodes=1)
+    node = cluster.nodes[0]
+    node.ctl("domain", "add", DOMAIN)
+    for user in ANN, BOB, CY, DEE, EVE:
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    locks(node)
+    revocations(node, t.folder("backup"))
+    imports(node, t.folder("import"))
+    cluster.verify()
