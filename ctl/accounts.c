@@ -66,7 +66,9 @@ void accounts_add(struct accounts *a, const struct moving *m)
                                     copy(a, m->password),
                                     copy(a, m->hash),
                                     copy(a, m->quota),
-                                    accounts_expand(&a->arena, m->sieve, account)};
+                                    accounts_expand(&a->arena, m->sieve, account),
+                                    copy(a, m->networks),
+                                    m->is_blocked};
 }
 
 /* ---- the table ---- */
@@ -106,7 +108,9 @@ static int row_add(struct accounts *a, const struct csv_row *row, const char *ha
                              .password = value_or(row, CSV_PASSWORD, otherwise->password),
                              .hash = hash ? hash : otherwise->hash,
                              .quota = value_or(row, CSV_QUOTA, otherwise->quota),
-                             .sieve = otherwise->sieve};
+                             .sieve = otherwise->sieve,
+                             .networks = row->networks,
+                             .is_blocked = row->is_blocked};
 
     if (!m.from)
         return err_set(e, ERR_INVALID, "line %u: the source is missing: give FROM, or a \"from\" column", row->line);

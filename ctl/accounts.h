@@ -12,6 +12,8 @@ struct moving {
     const char *hash;                              /* of the user's password: he is added with it if he is not there */
     const char *quota;                             /* checked, and in a form that `user add --quota` accepts */
     const char *sieve;                             /* the home directory with Sieve scripts, or "none" */
+    const char *networks;                          /* a new user's limit on logins, as in allow_nets */
+    bool is_blocked;                               /* a new user is added without logins */
 };
 struct accounts {
     struct arena arena;

@@ -32,9 +32,11 @@ int import_user_prepare(struct connection *c, const struct moving *who, bool *ke
     uint64_t quota;
     int rc = 0;
     if (who->hash)
-        rc = perform(
-            c, "user add",
-            json_pack("{s:s, s:s, s:b}", "address", who->account, "password", who->hash, "password_hash", true), e);
+        rc = perform(c, "user add",
+                     json_pack("{s:s, s:s, s:b, s:o*, s:s*}", "address", who->account, "password", who->hash,
+                               "password_hash", true, "locked", who->is_blocked ? json_true() : nullptr, "networks",
+                               who->networks),
+                     e);
     *keeps_password_r = rc == ERR_EXISTS;
     if (rc && rc != ERR_EXISTS)
         return rc;

@@ -96,11 +96,19 @@ static enum csv_provider_part provider_part_parse(struct slice title)
 {
     static const char *const titles[CSV_PROVIDER_PARTS] = {
         [CSV_PROXY_ADDRESSES] = "proxyaddresses emailaddresses proxyadressen",
-        [CSV_BLOCKED] = "blockcredential accountdisabled statusreadonly suspended anmeldeinformationenblockieren",
-        [CSV_ENABLED] = "accountenabled",
+        [CSV_BLOCKED] = ("blockcredential accountdisabled suspended blocked disabled locked inactive nologin "
+                         "gesperrt deaktiviert"),
+        [CSV_ENABLED] = "accountenabled enabled active isactive aktiv",
+        [CSV_STATUS] = "status statusreadonly newstatusuploadonly accountstatus",
+        [CSV_NETWORKS] = "allownets",
         [CSV_DELETED] = "softdeletiontimestamp deleteddatetime whensoftdeleted"};
     if (title_has(title, "zeitstempel") && title_has(title, "vorl")) /* "vorläufiges Löschen", in any encoding */
         return CSV_DELETED;
+    for (struct slice verbs = SLICE_LITERAL("blocksignin blockieren blokkeren bloquer bloquear"); verbs.n > 0;) {
+        const struct slice verb = slice_word(&verbs);
+        if (memmem(title.p, title.n, verb.p, verb.n))
+            return CSV_BLOCKED;
+    }
     for (enum csv_provider_part part = CSV_PROXY_ADDRESSES; part < CSV_PROVIDER_PARTS; part++)
         for (struct slice names = slice_str(titles[part]); names.n > 0;)
             if (slice_eq(title, slice_word(&names)))
@@ -153,7 +161,7 @@ static struct csv_column column_parse(const struct csv_field *f, enum csv_use us
     }
     c.name_part = use == CSV_APPLY ? name_part_parse(title) : CSV_NOT_A_NAME;
     c.provider = provider_part_parse(title);
-    if (use == CSV_IMPORT && c.provider != CSV_DELETED)
+    if (use == CSV_IMPORT && c.provider == CSV_PROXY_ADDRESSES)
         c.provider = CSV_NOT_A_PROVIDERS;
     return c;
 }

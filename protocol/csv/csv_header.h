@@ -33,6 +33,8 @@ enum csv_provider_part {
     CSV_PROXY_ADDRESSES,
     CSV_BLOCKED,
     CSV_ENABLED,
+    CSV_STATUS,
+    CSV_NETWORKS,
     CSV_DELETED,
     CSV_PROVIDER_PARTS
 };

@@ -82,6 +82,18 @@ static void addresses_read(struct slice list, struct arena *a, struct csv_row *r
     buf_close(&all);
 }
 
+/* False: the value is unknown. Excel translates TRUE and FALSE. */
+static bool block_read(enum csv_provider_part part, struct slice text, struct csv_row *row)
+{
+    const bool is_true = part != CSV_STATUS && is_one_of(text, "true yes 1 ja wahr vrai verdadero");
+    const bool is_false = part != CSV_STATUS && is_one_of(text, "false no 0 nein falsch faux falso");
+    const bool blocks = (part == CSV_BLOCKED ? is_true : is_false) ||
+                        is_one_of(text, part == CSV_BLOCKED ? "suspended archived blocked locked"
+                                                            : "suspended archived blocked locked disabled inactive");
+    row->is_blocked |= blocks;
+    return blocks || is_true || is_false || (part != CSV_BLOCKED && is_one_of(text, "active enabled"));
+}
+
 bool csv_provider_read(const struct csv_header *h, const struct csv_record *record, struct arena *a,
                        struct csv_row *row)
 {
@@ -90,13 +102,12 @@ bool csv_provider_read(const struct csv_header *h, const struct csv_record *reco
         const enum csv_provider_part part = h->columns[i].provider;
         if (part == CSV_PROXY_ADDRESSES)
             addresses_read(text, a, row);
-        else if (is_one_of(text, "true yes 1 ja wahr vrai verdadero") || /* Excel translates TRUE and FALSE */
-                 (part == CSV_BLOCKED && is_one_of(text, "suspended archived")))
-            row->is_blocked |= part == CSV_BLOCKED;
-        else if (is_one_of(text, "false no 0 falsch faux falso"))
-            row->is_blocked |= part == CSV_ENABLED;
-        else if (part == CSV_BLOCKED || part == CSV_ENABLED)
-            row->has_odd_block |= text.n > 0 && !is_one_of(text, "active");
+        else if (text.n == 0 || part == CSV_NOT_A_PROVIDERS || part == CSV_DELETED)
+            continue;
+        else if (part == CSV_NETWORKS && utf8_valid(text))
+            row->networks = arena_str(a, text);
+        else if (part == CSV_NETWORKS || !block_read(part, text, row))
+            row->odd_block = i + 1;
     }
     return !row->proxy_addresses || !is_in_tenant_domain(slice_str(row->value[CSV_USER]));
 }

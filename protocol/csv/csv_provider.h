@@ -8,7 +8,7 @@
 bool csv_provider_is_guest(const struct csv_header *h, const struct csv_record *record);
 /* Whether it is a user whom Microsoft keeps for a while after their deletion. */
 bool csv_provider_is_deleted(const struct csv_header *h, const struct csv_record *record);
-/* Sets proxy_addresses, is_blocked and the has_odd flags of a row that has a user. A user who signs in below onmicrosoft.com gets their
+/* Sets proxy_addresses, networks, is_blocked and the odd_block and has_odd_proxy members of a row that has a user. A user who signs in below onmicrosoft.com gets their
  * primary SMTP address instead. Returns false if they have no other address. */
 bool csv_provider_read(const struct csv_header *h, const struct csv_record *record, struct arena *a,
                        struct csv_row *row);

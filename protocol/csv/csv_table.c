@@ -37,7 +37,7 @@ enum remark {
     REMARK_NO_MAILBOX,
     REMARK_DELETED,
     REMARK_ODD_PROXY,
-    REMARK_ODD_BLOCK,
+    REMARK_EXPIRY,
     REMARK_ODD_QUOTA,
     REMARK_EXTRA_FIELDS,
     REMARK_NETWORKS,
@@ -62,11 +62,10 @@ static const char *const remark_texts[REMARKS] = {
     [REMARK_NO_MAILBOX] = "skipped as a guest, or a user whose primary address is below onmicrosoft.com",
     [REMARK_DELETED] = "skipped as a deleted user",
     [REMARK_ODD_PROXY] = "a proxy address that is not a mail address was ignored",
-    [REMARK_ODD_BLOCK] =
-        "the value that says whether the user is blocked is not TRUE or FALSE, so a new user is active",
+    [REMARK_EXPIRY] = "the account has an expiry date, so a new user is blocked. See: mailctl user unlock",
     [REMARK_ODD_QUOTA] = "the storage limit is not a size, and was ignored",
     [REMARK_EXTRA_FIELDS] = "extra fields other than nologin, allow_nets and a fixed storage quota were ignored",
-    [REMARK_NETWORKS] = "allow_nets was ignored. To keep it, also give the file to mailctl user import",
+    [REMARK_NETWORKS] = "allow_nets applies to new users. For existing ones, give the file to mailctl user import",
 };
 
 struct reading {
@@ -520,6 +519,18 @@ static void row_add(struct csv_table *t, const struct csv_row *row)
     t->rows[t->n++] = *row;
 }
 
+static int odd_block_refuse(struct reading *r, size_t column)
+{
+    const struct csv_column *c = &r->header.columns[column];
+    return err_set(
+        r->error, ERR_INVALID,
+        "line %u: the value %s in column %s is unknown: write %s, or rename the column if it does not limit logins",
+        r->line, quoted(r, r->record.fields[column].text), quoted(r, c->title),
+        c->provider == CSV_STATUS     ? "Active or Suspended"
+        : c->provider == CSV_NETWORKS ? "a list of networks"
+                                      : "TRUE or FALSE");
+}
+
 static int row_take(struct reading *r, struct csv_cursor *at)
 {
     struct csv_table *t = r->table;
@@ -535,6 +546,8 @@ static int row_take(struct reading *r, struct csv_cursor *at)
     int rc = has_mailbox ? fields_take(r, &row) : 0;
     if (rc == 0 && row.value[CSV_USER])
         has_mailbox = csv_provider_read(&r->header, &r->record, &t->arena, &row);
+    if (rc == 0 && has_mailbox && row.odd_block && !row.is_blocked)
+        rc = odd_block_refuse(r, row.odd_block - 1);
     if (rc == 0 && !has_mailbox)
         remark(r, REMARK_NO_MAILBOX, r->line);
     if (rc != 0 || !has_mailbox || !has_values(&row)) {
@@ -543,8 +556,6 @@ static int row_take(struct reading *r, struct csv_cursor *at)
     }
     if (row.has_odd_proxy)
         remark(r, REMARK_ODD_PROXY, r->line);
-    if (row.has_odd_block && !row.is_blocked)
-        remark(r, REMARK_ODD_BLOCK, r->line);
     name_take(r, &row);
     row_add(t, &row);
     return 0;
@@ -585,11 +596,10 @@ static int entries_take(struct reading *r, struct slice text)
             remark(r, REMARK_EXTRA_FIELDS, row.line);
         if (row.networks && r->use == CSV_IMPORT)
             remark(r, REMARK_NETWORKS, row.line);
-        if (problem || (row.is_blocked && r->use == CSV_IMPORT)) { /* import would add a login that works */
-            row_wipe(&row);
-            row.value[CSV_HASH] = NULL;
-        }
+        if (row.has_expiry)
+            remark(r, REMARK_EXPIRY, row.line);
         if (problem) {
+            row_wipe(&row);
             err_set(r->error, ERR_INVALID, "line %u: %s", row.line, problem);
             rc = csv_table_refuse(r->table, r->error);
         } else if (row.value[CSV_USER]) {
@@ -646,12 +656,35 @@ static int conflict_check(struct reading *r, enum csv_key key)
     return 0;
 }
 
+/* Each row of a user gets the restrictions of all of them. The rows are sorted by user. */
+static int restrictions_share(struct reading *r)
+{
+    const struct csv_row *end = r->table->rows + r->table->n;
+    for (struct csv_row *first = r->table->rows, *next; first < end; first = next) {
+        for (next = first + 1; next < end && first->value[CSV_USER] && value_compare(first, next, CSV_USER) == 0;
+             next++) {
+            if (first->networks && next->networks && strcmp(first->networks, next->networks) != 0)
+                return err_set(r->error, ERR_INVALID, "line %u: another line gives a different allow_nets for %s",
+                               next->line, quoted(r, slice_str(first->value[CSV_USER])));
+            first->networks = first->networks ? first->networks : next->networks;
+            first->is_blocked |= next->is_blocked;
+        }
+        for (struct csv_row *row = first; row < next; row++) {
+            row->networks = first->networks;
+            row->is_blocked = first->is_blocked;
+        }
+    }
+    return 0;
+}
+
 static int duplicates_drop(struct reading *r)
 {
     struct csv_table *t = r->table;
     size_t kept = 1;
 
     qsort(t->rows, t->n, sizeof *t->rows, by_values);
+    if (restrictions_share(r) != 0)
+        return ERR_INVALID;
     for (size_t i = 1; i < t->n; i++) {
         if (values_compare(&t->rows[kept - 1], &t->rows[i]) != 0) {
             t->rows[kept++] = t->rows[i];

@@ -15,7 +15,8 @@ struct csv_row {
     const char *proxy_addresses; /* separated by spaces; NULL: the table has no such column */
     const char *networks;        /* Dovecot's allow_nets; NULL: none */
     bool is_blocked;
-    bool has_odd_block; /* a column that blocks or enables the user has an unknown value */
+    size_t odd_block;   /* the number, from 1, of a column that limits the user and has an unknown value; 0: none */
+    bool has_expiry;    /* a shadow file gives a date on which the account expires */
     bool has_odd_proxy; /* an SMTP entry among the proxy addresses is not an address */
 };
 

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { SHADOW_COLONS_MIN = 3, PASSWD_COLONS_MIN = 5, UNUSED_FIELDS = 5 /* from uid to shell */ };
+enum { SHADOW_COLONS_MIN = 3, PASSWD_COLONS_MIN = 5, UNUSED_FIELDS = 5 /* from uid to shell */, NEVER_DAY = 99999 };
 
 static bool has_name(struct slice line)
 {
@@ -77,18 +77,28 @@ static bool quota_take(struct slice size, const char *unit, struct arena *a, str
     return true;
 }
 
+/* False: the field restricts nothing. Dovecot requires a client to match each list, so *problem_r is set for a second one. */
+static bool restriction_take(struct slice value, struct arena *a, struct csv_row *row, const char **problem_r)
+{
+    struct slice name = split_next(&value, '=');
+    name = split_next(&name, ':'); /* without a suffix such as ":protected" */
+    if (slice_ieq(name, SLICE_LITERAL("nologin")) || slice_ieq(name, SLICE_LITERAL("fail")) ||
+        slice_ieq(name, SLICE_LITERAL("noauthenticate"))) {
+        row->is_blocked = true;
+        return true;
+    }
+    if (!slice_ieq(name, SLICE_LITERAL("allow_nets")) && !slice_ieq(name, SLICE_LITERAL("allow_real_nets")))
+        return false;
+    if (row->networks)
+        *problem_r = "the user has two lists of networks: keep one allow_nets with the networks that both allow";
+    row->networks = value.n > 0 ? arena_str(a, value) : "none"; /* an empty list allows no client */
+    return true;
+}
+
 /* False: its quota is not a size. Dovecot 2.3 has userdb_quota_rule=*:storage=1G, and 2.4 userdb_quota_storage_size=1G. */
 static bool extra_field_take(struct slice value, struct arena *a, struct csv_row *row, bool *ignored_r)
 {
     const struct slice key = split_next(&value, '=');
-    if (slice_eq(key, SLICE_LITERAL("nologin"))) {
-        row->is_blocked = true;
-        return true;
-    }
-    if (slice_eq(key, SLICE_LITERAL("allow_nets"))) { /* an empty list allows no client */
-        row->networks = value.n > 0 ? arena_str(a, value) : "none";
-        return true;
-    }
     if (slice_eq(key, SLICE_LITERAL("userdb_quota_storage_size")))
         return quota_take(value, "", a, row);
     const bool is_rule =
@@ -130,10 +140,16 @@ const char *shadow_entry_read(struct slice line, struct csv_table *t, struct csv
     row->is_blocked = hash.n == 0 || hash.n < invisible_trim(field).n;
     for (int i = 0; i < UNUSED_FIELDS; i++)
         split_next(&rest, ':');
-    if (rest.n > 0 && strchr(":-0123456789", rest.p[0])) /* a shadow file ends with numbers */
-        (void)slice_word(&rest);
+    uint64_t day; /* a shadow file ends with the day on which the account expires; 99999 stands for never */
+    row->has_expiry = slice_u64(slice_first(rest, slice_find(rest, ':')), NEVER_DAY - 1, &day) == 0;
+    row->is_blocked |= row->has_expiry;
+    while (rest.n > 0 && strchr(":-0123456789", rest.p[0]))
+        rest = slice_from(rest, 1);
+    const char *problem = nullptr;
     for (struct slice word; (word = slice_word(&rest)).n > 0;)
-        if (!extra_field_take(word, &t->arena, row, ignored_r))
+        if (!restriction_take(word, &t->arena, row, &problem) && !extra_field_take(word, &t->arena, row, ignored_r))
             return "the storage quota is not a size such as 10G, or is too large";
+    if (problem)
+        return problem;
     return utf8_valid(slice_str(row->networks)) ? NULL : "allow_nets is not a list of networks";
 }

@@ -52,7 +52,9 @@ static void import_check(const struct table_case *cases, size_t n)
                                              {"login", m->login},
                                              {"password", m->password},
                                              {"hash", m->hash},
-                                             {"quota", m->quota}};
+                                             {"quota", m->quota},
+                                             {"networks", m->networks},
+                                             {"blocked", m->is_blocked ? "yes" : NULL}};
             buf_append_str(&result, m->account);
             for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
                 if (fields[i][1])
@@ -162,7 +164,10 @@ static void test_quotas(void **state)
         {"user,quota_in_gb\na@x,0.5\n", "a@x quota=512M;", NULL},
         {"Courriel;Quota (Go)\na@x;5\n", "a@x quota=5G;", NULL},
         {"user,Storage limit [READ ONLY]\na@x,30GB\n", "a@x quota=30G;", NULL},
-        {"a@x:$H::::::userdb_quota_rule=*:storage=1G\nb@x:$H::::::nologin\n", "a@x hash=$H quota=1G;b@x;", NULL},
+        {"a@x:$H::::::userdb_quota_rule=*:storage=1G\nb@x:$H::::::nologin\n",
+         "a@x hash=$H quota=1G;b@x hash=$H blocked=yes;", NULL},
+        {"user,from,active,allow_nets\na@x,one,0,\na@x,two,1,::1\n",
+         "a@x from=one networks=::1 blocked=yes;a@x from=two networks=::1 blocked=yes;", NULL},
         {"user,quota bytes\na@x,500\n", "a@x quota=500;", NULL},
         {"user,quota used\na@x,5G\n", "a@x;", "\"quota used\""},
         {"user,quota\na@x,2048\n", "!line 2: the quota \"2048\" has no unit", NULL},
@@ -283,8 +288,17 @@ static void test_apply_input(void **state)
         {"a@x:$H::::::userdb_quota_rule=*:storage=lots\n", "!line 1: the storage quota is not a size", NULL},
         {"a@x:$H::::::userdb_quota_rule=*:bytes=99999999999T\n", "!line 1: the storage quota is not a size", NULL},
         {"a@x:$H::::::userdb_quota_storage_size=\n", "!line 1: the storage quota is not a size", NULL},
-        {"user,Block credential\na@x,False\nb@x,\nc@x,maybe\n",
-         "\n{\"user\":\"a@x\"}\n{\"user\":\"b@x\"}\n{\"user\":\"c@x\"}\n", "Line 4: the value that says whether"},
+        {"user,Block credential\na@x,False\nb@x,\n", "\n{\"user\":\"a@x\"}\n{\"user\":\"b@x\"}\n", NULL},
+        {"user,Block credential\na@x,maybe\n", "!line 2: the value \"maybe\" in column \"Block credential\"", NULL},
+        {"user,Block credential\na@x,active\n", "!write TRUE or FALSE", NULL},
+        {"user,Status [READ ONLY]\na@x,0\n", "!write Active or Suspended", NULL},
+        {"user,Block sign in (Yes/No) [accountEnabled] Required\na@x,Yes\n", "\n{\"user\":\"a@x\",\"blocked\":true}\n",
+         NULL},
+        {"user,enabled\na@x,1\na@x,0\n", "\n{\"user\":\"a@x\",\"blocked\":true}\n", "duplicate"},
+        {"a@x:$H:::::::nologin\n", "{\"user\":\"a@x\",\"hash\":\"$H\",\"blocked\":true}\n", NULL},
+        {"a@x:$H::::::fail\n", "{\"user\":\"a@x\",\"hash\":\"$H\",\"blocked\":true}\n", NULL},
+        {"a@x:$H:19000:0:99999:7::1:\n", "{\"user\":\"a@x\",\"hash\":\"$H\",\"blocked\":true}\n", "expiry date"},
+        {"a@x:$H::::::allow_nets=::1 allow_real_nets=::2\n", "!line 1: the user has two lists", NULL},
         {"a:{PLAIN}secret\n", "!line 1: the file does not name its domain", NULL},
         {"a@x:$H\nsecret\n", "!line 2: expected a line of a shadow or passwd file", NULL},
         {"a@x: staff\nuser\nb@x\n", "\n\n{\"user\":\"b@x\"}\n", "starts on line 2"},
