@@ -40,36 +40,27 @@ static bool personal_tokens_remove(struct token_removal r)
     return r.set->n_changes < CHANGES_MAX;
 }
 
-/* A link is bound to the stored grant of its maker. Random bytes after the grant, which readers skip, keep the link from working
- * again when the same role is granted later. */
-static void salt_append(struct buf *grant)
-{
-    uint64_t salt = 0;
-    random_bytes(&salt, sizeof salt);
-    buf_put_u64(grant, salt);
-}
-
 Merlion__AttributeChange *role_change_propose(struct store_view *v, struct arena *a, Merlion__AttributesSet *set,
                                               uint64_t account, const struct grant *g)
 {
     char key[ROLE_KEY_SIZE];
     struct buf after = {};
     const struct slice before = role_stored(v, account);
-    const bool ends_credentials = store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
     if (g)
         grant_encode(g, &after);
-    const bool is_same = g && slice_eq(slice_first(before, buf_len(&after)), buf_slice(&after));
-    if (g && ends_credentials)
-        salt_append(&after);
+    const bool is_same = slice_eq(before, buf_slice(&after));
     Merlion__AttributeChange *change =
-        attributes_command_add(a, set, owner_cluster(), role_key(account, key), is_same ? before : buf_slice(&after));
+        attributes_command_add(a, set, owner_cluster(), role_key(account, key), buf_slice(&after));
     buf_close(&after);
     if (is_same)
         return change;
     link_remove_propose(a, set, account);
+    if (store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS)
+        return change;
+    links_made_end_propose(a, set, account);
     /* Also at a grant: tokens that ended with a role before the upgrade are still stored, and would work again. */
     const bool tokens_remain =
-        ends_credentials &&
+
         !personal_tokens_remove((struct token_removal){.view = v, .arena = a, .set = set, .maker = account});
     return tokens_remain && g && g->role == ROLE_ADMINISTRATOR ? nullptr : change;
 }

@@ -6,10 +6,12 @@
 #include "node/identity/access/credentials.h"
 #include "node/identity/access/role_grant.h"
 #include "node/identity/auth/routed_secret.h"
+#include "store/attribute_value.h"
 #include "store/safe_defaults.h"
 
 #include <openssl/crypto.h>
 
+#define ROLE_CHANGE_ATTRIBUTE "role-change" /* of an account: random bytes, which are new at each change of its role */
 enum { RECORD_VERSION = 1, RECORD_BOUND = 2, RECORD_BY_TOKEN = 3, RAW_SIZE = sizeof(uint64_t) + 32 };
 _Static_assert((RAW_SIZE * 4 + 2) / 3 + 1 == LINK_SECRET_SIZE, "a secret fits");
 
@@ -26,8 +28,10 @@ static struct body_hash link_hash(struct store_view *v, struct slice secret, con
     buf_put_bytes(&all, account ? account->password : SLICE_LITERAL(""));
     buf_put_bytes(&all, account ? role_stored(v, account->id) : SLICE_LITERAL(""));
     buf_put_bytes(&all, secret);
-    if (maker)
+    if (maker) {
         buf_put_bytes(&all, role_stored(v, maker));
+        buf_append_slice(&all, attribute_value(v, owner_account(maker), ROLE_CHANGE_ATTRIBUTE));
+    }
     if (token)
         buf_append(&all, token->b, sizeof token->b);
     struct body_hash hash = body_hash_of(buf_slice(&all));
@@ -71,6 +75,15 @@ void link_remove_propose(struct arena *a, Merlion__AttributesSet *set, uint64_t 
 {
     Merlion__AttributeChange *change =
         attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(LINK_ATTRIBUTE), SLICE_LITERAL(""));
+    change->optional = true;
+}
+
+void links_made_end_propose(struct arena *a, Merlion__AttributesSet *set, uint64_t maker)
+{
+    uint8_t value[8];
+    random_bytes(value, sizeof value);
+    Merlion__AttributeChange *change = attributes_command_add(
+        a, set, owner_account(maker), SLICE_LITERAL(ROLE_CHANGE_ATTRIBUTE), slice_make(value, sizeof value));
     change->optional = true;
 }
 

@@ -46,6 +46,8 @@ void link_generate(struct store_view *v, const struct link_request *r, char secr
 /* Adds the removal of the account's link, for a command that changes its role: the hash alone would match again once the former
  * role is back. */
 void link_remove_propose(struct arena *a, Merlion__AttributesSet *set, uint64_t account);
+/* The same for the links that the account has made. Needs STORE_FORMAT_SAFE_DEFAULTS. */
+void links_made_end_propose(struct arena *a, Merlion__AttributesSet *set, uint64_t maker);
 /* 0, ERR_NOTFOUND if the link is unknown, used, expired or void, or ERR_DENIED if its user may not log in to the web from the client's
  * address. The secret is compared in constant time. */
 int link_find(struct store_view *v, struct slice secret, struct slice client, int64_t now_ms, struct link *link_r);

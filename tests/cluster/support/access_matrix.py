@@ -46,8 +46,8 @@ def directory(action):
     return lambda d: [action(d.slapd, d.uid(user)) for user in d.in_directory]
 
 
-def role_applied(role):
-    return lambda d: d.ctl("apply", "-", text=json.dumps({"grant": d.address("ada"), "role": role}))
+def role_revoke_by_apply(d):
+    d.ctl("apply", "-", text=json.dumps({"grant": d.address("ada"), "role": "none"}))
 
 
 def restored_after(*steps):
@@ -148,7 +148,7 @@ LOSSES = {
     "role changed": Loss([each("role", "grant", "@", "auditor", users=["ann", "ada"])], PERSONAL | {"link", "web stream"},
                          "Change or revocation of the role", [each("role", "revoke", "@", users=["ann"]), ADMINISTRATOR_AGAIN]),
     "role revoked": Loss([each("role", "revoke", "@", users=["ada"])], PERSONAL | {"web stream"}, undo=[ADMINISTRATOR_AGAIN]),
-    "role revoked by apply": Loss([role_applied("none")], PERSONAL | {"web stream"}, undo=[role_applied("administrator")]),
+    "role revoked by apply": Loss([role_revoke_by_apply], PERSONAL | {"web stream"}, undo=[ADMINISTRATOR_AGAIN]),
     "same role granted": Loss([ADMINISTRATOR_AGAIN], set()),
     "new password": Loss([passwords_set], NEW_PASSWORD | APP, "Password reset by an operator", users="local"),
     "reset link": Loss([links_redeem], NEW_PASSWORD | APP, "Password reset by a link", users="local"),
@@ -170,7 +170,7 @@ LOSSES = {
     "own network": Loss([each("user", "networks", "@", "--all", "127.1.0.0/16")], set()),
     "app passwords required": Loss([each("user", "app-password", "policy", "@", "required")], LOCAL | DIRECTORY, "App passwords required",
                                    [each("user", "app-password", "policy", "@", "optional")], LOCAL | DIRECTORY),
-    "second factor": Loss([second_factors_enroll], LOCAL | DIRECTORY | {"web login", "directory web login"},
+    "second factor": Loss([second_factors_enroll], LOCAL | DIRECTORY | WEB - {"web stream"},
                           "[Second factor](web-logins.md#second-factor-totp) turned on",
                           [each("user", "totp", "remove", "@", users=WITHOUT_ROLE)], LOCAL | DIRECTORY),
     "provider removed": Loss([domain("oidc", "remove", "@")], OAUTH | {"sso web login"}, "OpenID provider removed"),

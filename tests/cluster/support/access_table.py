@@ -2,7 +2,7 @@
 import re
 from pathlib import Path
 
-from support.access_matrix import CLUSTER_RESTORE, CONNECTIONS, LOSSES, OAUTH, PROGRAMS, Loss
+from support.access_matrix import CLUSTER_RESTORE, CONNECTIONS, LINKS, LOSSES, OAUTH, PROGRAMS, Loss
 from support.cluster import TOP, check
 
 PAGE = Path(TOP, "docs", "guide", "security.md")
@@ -17,7 +17,7 @@ COLUMNS = {
     "The user's link": {"": {"link"}},
     "Link that the user made": {"": {"link for another user", "link of a token"}},
     "Personal API token": {"": {"api token", "api token of a token"}},
-    "Program's token that the user made": {"": PROGRAMS},
+    "Program's token that the user made": {"": PROGRAMS - LINKS},
 }
 
 

@@ -19,7 +19,7 @@
 
 static const char moved_attributes[] =
     "name shared-mailbox activity protocol.* room app-passwords app-password-policy totp web.history "
-    "credentials.revoked login-networks network-refusal password-refusal "
+    "credentials.revoked role-change login-networks network-refusal password-refusal "
     "directory.failed-binds secured secured.findings secured.item/* directory.id directory.password-stamp "
     "directory.state "
     "directory.reason directory.lock directory.quota directory.rename expire.* preference.* jmap.vacation "
@@ -440,6 +440,31 @@ static void grants_only_narrow(void **state)
     assert_int_equal(get(x.to, cluster, "api-token/own").n, 0);
 }
 
+static void a_personal_token_expires_without_its_maker(void **state)
+{
+    static const char *const makers[] = {"token:laptop", TOKEN_PROGRAM_MARK "token:laptop"};
+    static const char *const names[] = {"api-token/personal", "api-token/program"};
+    (void)state;
+    OK(fx_domain(x.from, "z.org", ""));
+    struct token_record t = {.created_ms = 5, .maker = fx_user(x.from, "zed@z.org", 0)};
+    OK(fx_attribute_set(x.from, MX_DOMAIN, DOMAIN_ID_ATTRIBUTE, "xxxxxxxx"));
+    t.grant = grant_of(x.from, "auditor", MX_DOMAIN, NULL);
+    for (size_t i = 0; i < 2; i++) {
+        struct buf b = {0};
+        t.created_by = slice_str(makers[i]);
+        token_record_encode(&t, &b);
+        OK(set(x.from, owner_cluster(), names[i], kept(&b)));
+    }
+    mx_begin(&x);
+    mx_sync(&x);
+    mx_switch(&x);
+    for (size_t i = 0; i < 2; i++) {
+        assert_true(token_record_decode(get(x.from, owner_cluster(), names[i]), &t));
+        assert_int_equal(t.expires_ms, token_has_program_mark(&t) ? 0 : 5);
+        assert_int_equal(token_has_program_mark(&t), i);
+    }
+}
+
 static uint64_t global_of(const char *address)
 {
     uint64_t local = mx_account(x.to, address);
@@ -508,6 +533,7 @@ int main(void)
         TEST(releases_are_kept),
         TEST(address_history_is_kept),
         TEST(grants_only_narrow),
+        TEST(a_personal_token_expires_without_its_maker),
         TEST(pages_stay_within_the_domain),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
