@@ -104,7 +104,7 @@ def bad_input(node):
 def export_and_restore(t, admin, node, scanner):
     check("app_passwords" not in admin.ctl("export").stdout, "hashes in an export without --hashes")
     exported, backup = admin.ctl("export", "--hashes").stdout, t.folder("backup")
-    admin.ctl("backup", backup)
+    admin.ctl("backup", backup, "--plain")
     check(ask(admin, "remove", ANN, "--all")["removed"] == 1, "remove --all")
     check(json.loads(admin.ctl("apply", "-", "--json", text=exported).stdout)["to_make"] == 0, "an old export revives an app password")
     check(json.loads(admin.ctl("apply", "-", "--json", "--restore-access", text=exported).stdout)["made"] == 1, "apply of an export")

@@ -254,7 +254,7 @@ def renames_and_restores(w, ann):
     expected = [(renamed, "own", False), (EVE, "other", True), (EVE, "own", False)], {"Sent": 3, "Empty": 7}
     same(settings(renamed), expected, "after a rename")
     submission = ann.send(f"To: {BOB}", envelope=envelope(ANN, BOB, HOLDFOR="7200"))
-    w.ctl("backup", folder)
+    w.ctl("backup", folder, "--plain")
     w.ctl("user", "remove", renamed, "--yes")
     w.ctl("restore", folder, "--user", renamed)
     same(settings(renamed), expected, "after the restore of the user")

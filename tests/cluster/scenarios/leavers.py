@@ -379,7 +379,7 @@ def restores(t, cluster):
     node.ctl("user", "hold", lee)
     node.ctl("user", "leave", lee, "--delete-after", "1s")
     timer_passes(node, "second")
-    node.ctl("backup", backup)
+    node.ctl("backup", backup, "--plain")
     node.ctl("user", "release", lee, "--yes")
     wait_deleted(node, lee)
     node.ctl("restore", backup, "--user", lee)
