@@ -1,4 +1,4 @@
-"""Backup directories are encrypted once the key is saved, and the plain ones of the previous release continue until the operator chooses."""
+"""Backup directories are encrypted once the key is saved, and the previous release's plain ones continue until the operator chooses."""
 import glob
 import os
 import shutil
