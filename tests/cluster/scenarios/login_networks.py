@@ -71,7 +71,7 @@ def manual_through_balancer(node):
     limit(node, DOMAIN, "--all", "default", "--web", "default")
     check(not problems(node) and '"networks"' not in node.ctl("export").stdout, "a limit is left")
     node.ctl("user", "app-password", "remove", ANN, "--all", "--yes")
-    node.ctl("apply", "-", "--yes", text=exported)
+    node.ctl("apply", "-", "--yes", "--restore-access", text=exported)
     check(node.ctl("export", "--hashes").stdout == exported and '["192.0.2.9"]' in exported, exported)
     node.ctl("apply", "-", "--yes", text=f'{{"user": "{ANN}", "networks": null}}\n{{"domain": "{DOMAIN}", "networks": {{}}}}\n')
 

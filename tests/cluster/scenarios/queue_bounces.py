@@ -1,5 +1,5 @@
 """Mail that cannot be delivered ends in a bounce or at a postmaster, or stays queued: forwards, double bounces, reused addresses."""
-from support.cluster import check
+from support.cluster import check, wait_for
 from support.mail import Smtp
 from support.queue_world import LARGE, World
 from support.smtp import send

@@ -481,7 +481,7 @@ static int bodies_end(struct load_target *t, bool committed)
 /* The node dies after that many commands. */
 static int load(const struct buf *stream, uint64_t account, unsigned commands)
 {
-    struct load_target target = {f->s, NULL, commit, body_take, bodies_put, bodies_end, NULL};
+    struct load_target target = {f->s, NULL, commit, body_take, bodies_put, bodies_end, NULL, NULL};
     struct account_transfer t = {.load = {.target = &target, .totals = &(struct load_totals){0}, .account = account}};
     int rc = 0;
     commands_left = commands;

@@ -1,3 +1,4 @@
+#include "store/safe_defaults.h"
 #include "tests/unit/store/support_queue.h"
 
 /* The queue's life: what each command does to it. */
@@ -102,10 +103,12 @@ static void test_stopped(void **state)
     assert_int_equal(qx_lease(&q, 3, 7, "a.org:2", 0), 0);
     assert_string_equal(qx_grants(&q), "");
     assert_int_equal(qx_control(&q, RELEASE, items, 3), 2);
-    assert_int_equal(stop(&q, true, false, false), 0); /* the strictest lock holds it too */
+    assert_int_equal(stop(&q, true, false, false), 0); /* before format 8, the strictest lock lets it go */
+    assert_int_equal(qx_lease(&q, 3, 7, "a.org:1", 0), 0);
+    assert_string_equal(qx_grants(&q), "1.1.1");
+    fx_format(&q.f, STORE_FORMAT_SAFE_DEFAULTS);
     assert_int_equal(qx_lease(&q, 3, 7, "a.org:1", 0), 0);
     assert_string_equal(qx_grants(&q), "");
-    assert_int_equal(qx_control(&q, RELEASE, items, 3), 2);
     assert_int_equal(stop(&q, true, true, false), 0);
     assert_int_equal(qx_lease(&q, 3, 7, "a.org:2 b.org:2", 0), 0);
     assert_string_equal(qx_grants(&q), "");
