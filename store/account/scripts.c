@@ -6,6 +6,7 @@
 #include "store/apply/sieve_state.h"
 #include "store/attributes.h"
 #include "store/check/scrub.h"
+#include "store/reference.h"
 #include "store/revocations.h"
 #include "store/secured.h"
 
@@ -19,7 +20,11 @@ static void drop(struct store *s, struct account *a)
 
 #define S struct stream_script
 #define V struct store_vacation
-#define F struct store_forward
+#define F struct stream_forward
+struct stream_forward {
+    struct store_forward is;
+    int64_t as_of_ms; /* the time of the source */
+};
 const struct stream_type stream_type_script =
     STREAM_TYPE("scripts.script", TEXT(S, name), TEXT(S, text), U64(S, version), BOOL(S, active));
 /* Follows a script for which script_is_suspect is true. */
@@ -28,7 +33,7 @@ static const struct stream_type vacation_type =
     STREAM_TYPE("scripts.vacation", TEXT(V, subject), TEXT(V, text), U64(V, from_ms), U64(V, until_ms),
                 U32(V, interval_s), BOOL(V, by_user));
 static const struct stream_type forward_type =
-    STREAM_TYPE("scripts.forward", TEXT(F, targets), BOOL(F, keep), BOOL(F, by_user));
+    STREAM_TYPE("scripts.forward", TEXT(F, is.targets), BOOL(F, is.keep), BOOL(F, is.by_user), U64(F, as_of_ms));
 
 static void scripts_dump(struct account_dump *d, struct slice scripts, bool suspect)
 {
@@ -50,6 +55,10 @@ static void dump(struct account_dump *d)
     struct store_sieve all;
     struct store_vacation vacation;
     struct store_forward forward;
+    struct slice row;
+    struct state_record state = {0};
+    if (view_get(d->view, TABLE_STATE, key_state(), &row))
+        view_whole(d->view, TABLE_STATE, record_state_read(row, &state));
     if (store_sieve_get(d->view, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = d->account->id}, &all))
         return;
     scripts_dump(d, all.scripts, true); /* first, so that the others are newer after a load too */
@@ -57,7 +66,7 @@ static void dump(struct account_dump *d)
     if (store_vacation_get(d->view, all.vacation, &vacation) == 0)
         dump_record(d, &vacation_type, &vacation);
     if (store_forward_get(d->view, all.forward, &forward) == 0)
-        dump_record(d, &forward_type, &forward);
+        dump_record(d, &forward_type, &(struct stream_forward){forward, state.time_ms});
 }
 
 static int commit_if_absent(struct account_load *l, const Merlion__Command *c)
@@ -143,15 +152,16 @@ static int vacation_load(struct account_load *l, const struct store_vacation *v)
     return commit_if_absent(l, LOAD_COMMAND(VACATION_SET, vacation_set, &op));
 }
 
-static int forward_load(struct account_load *l, const struct store_forward *f)
+static int forward_load(struct account_load *l, const struct store_forward *f, int64_t as_of_ms)
 {
     Merlion__ForwardSet op = MERLION__FORWARD_SET__INIT;
     char *targets[STORE_FORWARD_TARGETS_MAX];
     if (!load_view(l))
         return ERR_UNAVAILABLE;
     for (struct slice rest = f->targets; rest.n > 0 && op.n_targets < STORE_FORWARD_TARGETS_MAX;) {
-        const struct slice target = split_next(&rest, 0);
-        if (!load_is_revoked(l, l->account, grant_digest_to("forward", target, 0), "the forward to", target))
+        struct slice target = split_next(&rest, 0);
+        if (!load_is_revoked(l, l->account, grant_digest_to("forward", target, 0), "the forward to", target) &&
+            store_reference_follow(l->view, &l->arena, as_of_ms, &target))
             targets[op.n_targets++] = arena_str(&l->arena, target);
     }
     op.account = l->account;
@@ -166,7 +176,7 @@ static int load(struct account_load *l, struct stream_record record)
 {
     struct stream_script script;
     struct store_vacation vacation;
-    struct store_forward forward;
+    struct stream_forward forward;
     if (stream_record_read(record, &stream_type_script, &script))
         return l->is_new || l->with_scripts ? script_load(l, &script) : 0;
     if (stream_record_read(record, &suspect_type, &script))
@@ -174,7 +184,7 @@ static int load(struct account_load *l, struct stream_record record)
     if (stream_record_read(record, &vacation_type, &vacation))
         return l->is_new ? vacation_load(l, &vacation) : 0;
     if (stream_record_read(record, &forward_type, &forward))
-        return l->is_new ? forward_load(l, &forward) : 0;
+        return l->is_new ? forward_load(l, &forward.is, forward.as_of_ms) : 0;
     return load_reject(l, record);
 }
 

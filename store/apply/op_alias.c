@@ -4,6 +4,7 @@
 #include "store/apply/removal_state.h"
 #include "store/apply/address_history.h"
 #include "store/apply/address_release.h"
+#include "store/safe_defaults.h"
 
 /* Aliases. Whoever adds or removes some targets says these alone, so that two operators at a time undo nothing of each other. */
 
@@ -153,6 +154,31 @@ void alias_targets_put(struct store *s, struct slice address, struct slice targe
     alias_put(s, address, targets);
 }
 
+/* Is a user's former address given to another entry of the directory? The sync marks its aliases with "KIND ID". It replaces the
+ * targets instead of removing the alias, so that no mail is refused meanwhile. */
+static bool is_reassigned(struct store *s, const Merlion__AliasAdd *add, struct slice address)
+{
+    const struct slice name = SLICE_LITERAL("directory.alias");
+    struct slice old;
+    if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS || !batch_attribute_get(s, owner_alias(address), name, &old) ||
+        !slice_eq(split_next(&old, ' '), SLICE_LITERAL("former")))
+        return false;
+    for (size_t i = 0; i < add->n_attributes; i++) {
+        const Merlion__Attribute *a = add->attributes[i];
+        const struct slice mark = slice_make(a->value.data, a->value.len);
+        if (slice_eq(slice_make(a->name.data, a->name.len), name))
+            return mark.n > 0 && !slice_eq(slice_from(mark, slice_find(mark, ' ') + 1), old);
+    }
+    return false;
+}
+
+/* The address no longer stands for these targets. removal_begin must follow. */
+static void references_end(struct store *s, struct slice address, struct slice targets)
+{
+    address_change_record(s, targets.n > 0 ? ADDRESS_DORMANT : ADDRESS_STAYS_DORMANT, address, SLICE_LITERAL(""));
+    dormant_begin(s, address, targets);
+}
+
 void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct slice address;
@@ -162,11 +188,21 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
     if (rc) {
         op_refuse(r, rc, why);
     } else {
+        struct slice old;
+        const bool reassigns =
+            is_reassigned(s, c->alias_add, address) && alias_targets_get(s, address, &old) && old.n > 0;
+        if (reassigns) {
+            references_end(s, address, arena_copy(&s->command_arena, old));
+            address_release(s, address);
+        }
         alias_targets_put(s, address, buf_slice(&targets));
         if (!c->alias_add->keep)
             dormant_place_replaced(s, owner_alias(address), PLACE_TARGETS, SLICE_LITERAL(""));
         attributes_given_set(s, owner_alias(address), c->alias_add->attributes, c->alias_add->n_attributes);
-        removal_undo(s, address, buf_slice(&targets));
+        if (reassigns)
+            removal_begin(s, address);
+        else
+            removal_undo(s, address, buf_slice(&targets));
     }
     buf_close(&targets);
 }
@@ -212,8 +248,7 @@ static void alias_del(struct store *s, struct slice address, struct slice target
     attributes_drop(s, owner_alias(address));
     address_release(s, address);
     if (s->st.format >= STORE_FORMAT_ALIAS_REMOVAL && !keep_references && !address_is_postmaster(address)) {
-        address_change_record(s, targets.n > 0 ? ADDRESS_DORMANT : ADDRESS_STAYS_DORMANT, address, SLICE_LITERAL(""));
-        dormant_begin(s, address, targets);
+        references_end(s, address, targets);
         removal_begin(s, address);
     }
 }

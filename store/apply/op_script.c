@@ -6,6 +6,8 @@
 #include "store/apply/revocation_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/conditions.h"
+#include "store/safe_defaults.h"
+#include "store/tables/script_dates.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -181,6 +183,26 @@ void script_mirror(struct store *s, struct script_owner owner, enum script_kind 
     directory_save(s, &d);
 }
 
+/* The row for the script's next text. A restore does not say when its scripts were written, so they count as older than everything. */
+static struct buf *script_row(struct store *s, uint64_t account, const struct store_script *script, struct slice text)
+{
+    struct key k;
+    struct slice v;
+    struct buf dates = {0};
+    struct dated_script old = {.modified_ms = script->modified_ms};
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS) {
+        if (script->version && batch_get(s, TABLE_SCRIPT, key_u64(&k, script->version), &v) &&
+            record_dated_script_read(v, &old.dates, &old.text))
+            script_dates_write(&old, text, s->st.time_ms, &dates);
+        else if (account && account_hidden(s, account))
+            buf_put_u64(&dates, 0);
+    }
+    struct buf *b = batch_value(s);
+    record_dated_script_write(b, buf_slice(&dates), text);
+    buf_close(&dates);
+    return b;
+}
+
 /* A script that would outgrow its limits stays as it is. */
 void filters_follow_rename(struct store *s, uint64_t account, struct slice from, struct slice to)
 {
@@ -198,8 +220,7 @@ void filters_follow_rename(struct store *s, uint64_t account, struct slice from,
             batch_get(s, TABLE_SCRIPT, key_u64(&k, script->version), &v) && record_script_read(v, &text) &&
             filter_script_rename(text, from, to, &renamed) &&
             store_script_room(&d.sieve, script->name, buf_len(&renamed), &why) == 0) {
-            struct buf *b = batch_value(s);
-            record_script_write(b, buf_slice(&renamed));
+            const struct buf *b = script_row(s, account, script, buf_slice(&renamed));
             version_replace(s, &script->version, NULL);
             script->version = changed ? SCRIPT_VERSION_MIRRORED + s->st.next_mailbox++ : s->modseq;
             batch_insert(s, TABLE_SCRIPT, key_u64(&k, script->version), buf_slice(b));
@@ -306,9 +327,8 @@ void op_script_put(struct store *s, const Merlion__Command *c, Merlion__Result *
         script = &d.scripts[d.n++];
         *script = (struct store_script){.name = slice_str(p->name)};
     }
-    struct buf *b = batch_value(s);
-    record_script_write(b, slice_make(p->text.data, p->text.len));
-    version_replace(s, &script->version, b);
+    version_replace(s, &script->version,
+                    script_row(s, d.sieve.owner.account, script, slice_make(p->text.data, p->text.len)));
     script->size = (uint32_t)p->text.len;
     script->modified_ms = s->st.time_ms;
     r->id = script->version;

@@ -154,11 +154,6 @@ static struct reader head_read(struct slice v, enum script_kind kind)
     return (struct reader){.in = slice_from(v, 2), .failed = v.n < 2 || v.p[0] != RECORD_VERSION || v.p[1] != kind};
 }
 
-void record_script_write(struct buf *b, struct slice text)
-{
-    record_dated_script_write(b, SLICE_LITERAL(""), text);
-}
-
 void record_dated_script_write(struct buf *b, struct slice dates, struct slice text)
 {
     head_write(b, dates.n > 0 ? SCRIPT_KIND_DATED_TEXT : SCRIPT_KIND_TEXT);

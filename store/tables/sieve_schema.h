@@ -32,7 +32,6 @@ void record_sieve_add(struct buf *b, const struct store_script *script);
 bool record_sieve_read(struct slice v, struct store_sieve *s);
 
 enum script_kind { SCRIPT_KIND_TEXT = 1, SCRIPT_KIND_VACATION, SCRIPT_KIND_FORWARD, SCRIPT_KIND_DATED_TEXT };
-void record_script_write(struct buf *b, struct slice text);
 /* From STORE_FORMAT_SAFE_DEFAULTS on, the text may follow its dates (store/tables/script_dates.h). Empty ones are omitted. */
 void record_dated_script_write(struct buf *b, struct slice dates, struct slice text);
 /* Both read both kinds. */

@@ -46,6 +46,7 @@ struct entry {
     struct place target; /* of an alias */
     bool has_send_as;    /* which names the target */
     bool may_log_in;     /* OLD_LOGIN_ATTRIBUTE may be set */
+    uint8_t former_of;   /* the directory entry whose former address it is, or 0 */
     bool emptied;        /* an alias whose target has been removed */
 };
 static struct domain {
@@ -315,11 +316,23 @@ static bool alias_add(const Merlion__AliasAdd *c)
         return false;
     bool keeps_login =
         is_same(entry_at(p)->target, reference(c->targets[0])) || check_format() < STORE_FORMAT_OLD_LOGIN;
-    entry_at(p)->may_log_in = c->n_attributes > 1 || (entry_at(p)->may_log_in && keeps_login);
+    const bool sets_login = c->targets[0][1] == '1';
+    const uint8_t was_of = entry_at(p)->former_of;
+    if (c->n_attributes > 1 && !sets_login && check_format() >= STORE_FORMAT_ATTRIBUTES)
+        entry_at(p)->former_of = c->attributes[1]->value.data[strlen("former ")];
+    const bool reassigns = check_format() >= STORE_FORMAT_SAFE_DEFAULTS && was_of && was_of != entry_at(p)->former_of &&
+                           entry_at(p)->target.domain;
+    if (reassigns)
+        record_begin(p, entry_at(p)->target);
+    entry_at(p)->may_log_in = sets_login || (entry_at(p)->may_log_in && keeps_login);
     entry_at(p)->target = reference(c->targets[0]);
     entry_at(p)->emptied = false;
     entry_at(p)->has_send_as = check_format() >= STORE_FORMAT_ATTRIBUTES;
     entry_at(p)->lost = (struct lost){0};
+    if (reassigns) {
+        references_remove(p, true);
+        return true;
+    }
     const struct target_keys former = record_at(p)->former;
     const struct target_keys now = keys_of(p, entry_at(p)->target);
     if ((now.account && now.account == former.account) ||

@@ -2,13 +2,17 @@
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
-#include "store/sieve.h"
+#include "store/safe_defaults.h"
+#include "store/tables/env.h"
+#include "store/tables/script_dates.h"
+#include "store/tables/sieve_schema.h"
 
 enum { CLUSTER = MODEL_ACCOUNTS, COPIES_MAX = 8 };
 
 struct script {
     uint64_t version, sum; /* version 0: no such script */
     enum script_role role;
+    int64_t written_ms; /* of what all its versions have in common */
 };
 static struct owner {
     struct script scripts[MODEL_SCRIPTS]; /* named "0", "1", … */
@@ -61,6 +65,8 @@ void model_script_put(const struct run *run)
         return;
     model_expect(run, 0, "script put");
     change_note(run);
+    if (!script_of(c->owner, c->name)->version || check_format() < STORE_FORMAT_SAFE_DEFAULTS)
+        script_of(c->owner, c->name)->written_ms = model.time_ms;
     script_of(c->owner, c->name)->version = run->modseq;
     script_of(c->owner, c->name)->sum = checksum64(slice_make(c->text.data, c->text.len));
 }
@@ -275,6 +281,17 @@ bool model_sieve_deliver(const struct run *run)
 
 /* ---- a replica against the model ---- */
 
+static int64_t written_ms_of(struct store_view *v, const struct store_script *script)
+{
+    struct key k;
+    struct slice row;
+    struct dated_script dated = {.modified_ms = script->modified_ms};
+    if (!view_get(v, TABLE_SCRIPT, key_u64(&k, script->version), &row) ||
+        !record_dated_script_read(row, &dated.dates, &dated.text))
+        return -1;
+    return script_date_find(&dated, SLICE_LITERAL("computed@sim.test"));
+}
+
 static bool owner_same(struct store_view *v, const struct script_owner *who, const struct owner *want)
 {
     struct store_sieve s;
@@ -291,7 +308,8 @@ static bool owner_same(struct store_view *v, const struct script_owner *who, con
         struct slice text;
         char name = (char)('0' + i);
         if (store_script_find(&s, slice_make(&name, 1), &script) == 0)
-            same &= store_script_text(v, script.version, &text) == 0 && checksum64(text) == want->scripts[i].sum;
+            same &= store_script_text(v, script.version, &text) == 0 && checksum64(text) == want->scripts[i].sum &&
+                    written_ms_of(v, &script) == want->scripts[i].written_ms;
         same &= script.version == want->scripts[i].version && script.role == want->scripts[i].role;
     }
     for (enum sieve_key_kind kind = 0; kind < SIEVE_KEY_KINDS; kind++)

@@ -96,8 +96,9 @@ static void alias_add(struct client *c)
     op.n_targets = 1;
     Merlion__Attribute send_as = attribute_make(ATTRIBUTE_LIST_SEND_AS, target);
     Merlion__Attribute login = attribute_make(OLD_LOGIN_ATTRIBUTE, "1");
-    op.attributes = (Merlion__Attribute *[]){&send_as, &login};
-    op.n_attributes = target[1] == '1' ? 2 : 1;
+    Merlion__Attribute former = attribute_make("directory.alias", target[4] == '0' ? "former 0" : "former 1");
+    op.attributes = (Merlion__Attribute *[]){&send_as, target[1] == '1' ? &login : &former};
+    op.n_attributes = target[1] == '1' || plan.removal ? 2 : 1;
     if (strncmp(op.address, target, strlen("p0")) != 0) /* else it might be its own target */
         client_propose(c, &command, NULL);
 }

@@ -272,6 +272,8 @@ MUTANTS = {
                                        "dormant_wake(s, address, targets.n ? NULL : &targets)")],
     # Format 8: the references to removed domains and domain aliases (plan.rename), and the dates of scripts (plan.sieve).
     "removed-domain-stays-a-target": [("store/apply/op_domain.c", "removal_domain_begin(s, name,", "(void)(s, name,")],
+    "edit-renews-addresses": [("store/apply/op_script.c", "script_dates_write(&old, text, s->st.time_ms, &dates);", "(void)0;")],
+    "former-address-passes-on-its-references": [("store/apply/op_alias.c", "= is_reassigned(s,", "= false && is_reassigned(s,")],
     "domain-alias-loses-its-references": [("store/apply/op_domain_alias.c", "(s, alias, primary);", "(s, alias, slice_first(primary, 0));")],
     # Format 6: a paired cluster reports a removal (plan.rename).
     "paired-address-stays-a-target": [("store/apply/address_change.c", "    removal_begin(s, address);\n", "")],

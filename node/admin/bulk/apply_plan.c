@@ -16,9 +16,11 @@
 #include "node/identity/directory/dormant_notes.h"
 #include "node/transport/outbound/queue/plan/sender_route.h"
 #include "node/pairing/routes.h"
+#include "node/core/runtime/address.h"
 #include "node/core/settings/settings.h"
 #include "protocol/admin/size.h"
 #include "store/address.h"
+#include "store/address_places.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/everyone.h"
@@ -698,6 +700,37 @@ static bool domain_prune(void *arg, const struct store_domain *d)
     return true;
 }
 
+/* The next run of the same file would write the target again, as a remote address. */
+static void pruned_target_check(struct planning *p, unsigned line, struct slice target)
+{
+    char ascii[ADDRESS_TEXT_MAX];
+    struct slice full;
+    if (store_address_form(&p->scratch, slice_str(address_ascii(target, ascii)), &full) &&
+        store_domain_place(p->v, address_domain(full)) == DOMAIN_HERE &&
+        !apply_find(p->a, APPLY_DOMAIN, address_domain(full)))
+        apply_wrong(p->a, line, "%.*s is in a domain that the file removes; change the address, or keep the domain",
+                    (int)target.n, (const char *)target.p);
+    arena_reset(&p->scratch);
+}
+
+static void pruned_targets_check(struct planning *p)
+{
+    const struct apply_line *lines = (const struct apply_line *)buf_slice(&p->a->lines).p;
+    for (size_t n = 0; n < buf_len(&p->a->lines) / sizeof *lines; n++) {
+        const json_t *targets = json_object_get(lines[n].object, "targets");
+        for (size_t t = 0; t < json_array_size(targets); t++)
+            pruned_target_check(p, lines[n].number, slice_str(json_string_value(json_array_get(targets, t))));
+    }
+    for (size_t n = 0; n < p->declared; n++) {
+        const struct apply_item *i = p->a->items.at[n];
+        const struct address_place *place = address_place_find(PLACE_SETTING, slice_str(i->name));
+        for (unsigned t = 0; t < i->target_n; t++)
+            pruned_target_check(p, i->line, slice_str(i->targets[t]));
+        for (struct slice rest = slice_str(place && place->routes_mail ? i->value : i->catch_all); rest.n > 0;)
+            pruned_target_check(p, i->line, split_next(&rest, ' '));
+    }
+}
+
 static void prune(struct planning *p)
 {
     struct apply *a = p->a;
@@ -713,6 +746,8 @@ static void prune(struct planning *p)
     store_account_each(p->v, slice_make(NULL, 0), slice_make(NULL, 0), user_prune, p);
     store_alias_each(p->v, slice_make(NULL, 0), alias_prune, p);
     store_domain_each(p->v, slice_make(NULL, 0), domain_prune, p);
+    if (a->error_n == 0 && a->changes[APPLY_DOMAIN_REMOVE].n + a->changes[APPLY_DOMAIN_ALIAS_REMOVE].n > 0)
+        pruned_targets_check(p);
     apply_shares_prune(a, p->v);
     apply_types_prune(a, p->v);
     if (a->changes[APPLY_USER_REMOVE].n > a->users_max)

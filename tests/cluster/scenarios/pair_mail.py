@@ -320,6 +320,27 @@ def renamed_domain(a, b, _):
     b.report("boss@newer.example", "renamed")
 
 
+def removed_names(a, b, _):
+    """The other cluster's scripts and aliases follow too."""
+    user, filterer, alias = b.user("short@b.example"), a.user("filterer@a.example"), "mixed@a.example"
+    b.ctl("domain", "alias", "add", "second.example", "b.example")
+    b.ctl("domain", "add", "third.example", "--catch-all", BOB)
+    wait_route(a.cluster, "third.example", "b")
+    second = BOB.replace("b.example", "second.example")
+    a.ctl("alias", "add", alias, second, "any@third.example")
+    a.ctl("sieve", "put", filterer, "main", "-", "--activate",
+          text="".join(f'redirect "{to}";' for to in (user, second, "any@third.example")))
+    b.ctl("user", "remove", user, "--yes")
+    b.ctl("domain", "alias", "remove", "second.example", "--yes")
+    b.ctl("domain", "remove", "third.example", "--yes")
+    b.user(user)
+    wait_for(lambda: "third.example" not in a.ctl("alias", "show", alias).stdout, 30, "the alias keeps the removed domain")
+    wait_for(lambda: BOB in a.ctl("alias", "show", alias).stdout, 30, "the alias keeps the removed domain alias")
+    a.send("followed", ANN, filterer, user=ANN)
+    drain(a)
+    same([len(w.inbox(who, "followed")) for w, who in ((a, filterer), (b, BOB), (b, user))], [1, 1, 0], "the copies")
+
+
 def revoked(_, b, link):
     link.cut()
     b.ctl("alias", "remove", "pong@b.example", "--yes")
@@ -354,7 +375,7 @@ def old_peer(t, b):
 def run(t):
     a, b, link = worlds(t)
     for part in (inbound, judged_by_the_owner, queued, spoofing, authors, lists, meetings, local_forwards, ties, retries, outage,
-                 next_owner, renamed_domain, revoked):
+                 next_owner, renamed_domain, removed_names, revoked):
         part(a, b, link)
         t.say(f"{part.__name__}: ok")
     for w in a, b:

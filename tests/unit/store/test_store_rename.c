@@ -6,8 +6,11 @@
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/old_server.h"
+#include "store/reference.h"
+#include "store/safe_defaults.h"
 #include "store/sieve.h"
 #include "store/tables/schema.h"
+#include "store/tables/script_dates.h"
 #include "tests/unit/store/support_attributes.h"
 
 enum { ANN = 1, BOB, EVE };
@@ -607,6 +610,99 @@ static int64_t later(struct fx *f)
     return f->time_ms / 1000;
 }
 
+static void format_raise(struct fx *f, uint32_t format)
+{
+    Merlion__FormatRaise m = MERLION__FORMAT_RAISE__INIT;
+    COMMAND(c, format_raise, FORMAT_RAISE, m);
+    m.format = format;
+    fx_format(f, format);
+    assert_int_equal(fx_run(f, &c), 0);
+}
+
+/* Where an address leads that was written in that second. Empty: nowhere. */
+static const char *followed(struct fx *f, int64_t written_s, const char *written)
+{
+    struct arena a = {0};
+    struct store_view *v = view(f);
+    struct slice address = slice_str(written);
+    const bool leads = store_reference_follow(v, &a, (written_s + 1) * 1000, &address);
+    const char *result = shown(f, &v, leads ? address : SLICE_LITERAL(""));
+    arena_close(&a);
+    return result;
+}
+
+static void test_references_to_removed_domains(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f);
+    format_raise(&f, STORE_FORMAT_SAFE_DEFAULTS - 1);
+    assert_int_equal(domain_alias(&f, "x.com", "x.org"), 0);
+    assert_int_equal(domain_alias(&f, "x.net", "x.org"), 0);
+    assert_int_equal(fx_alias(&f, "before@y.org", "ann@x.com", NULL), 0);
+    const int64_t first = later(&f);
+    (void)later(&f);
+    assert_int_equal(domain_alias_remove(&f, "x.com"), 0);
+    assert_string_equal(targets_of(&f, "before@y.org"), "ann@x.com");
+    assert_string_equal(followed(&f, first, "ann@x.com"), "");
+
+    /* Each forward takes a step of its own, so the sweep outlasts the command. */
+    format_raise(&f, STORE_FORMAT_SAFE_DEFAULTS);
+    fx_domain(&f, "z.org", "eve@y.org");
+    forward_set(&f, ANN, "bob@x.net");
+    forward_set(&f, BOB, "ann+tag@X.net");
+    forward_set(&f, EVE, "any@z.org");
+    assert_int_equal(fx_alias(&f, "team@y.org", "any@z.org", NULL), 0);
+    assert_int_equal(domain_alias_remove(&f, "x.net"), 0);
+    assert_int_equal(domain_alias(&f, "x.net", "y.org"), ERR_BUSY);
+    assert_int_equal(domain_remove(&f, "z.org"), 0);
+    assert_string_equal(targets_of(&f, "team@y.org"), "any@z.org");
+    struct resolve_foreign remote;
+    struct store_view *v = view(&f);
+    assert_int_equal(store_resolve(v, slice_str("team@y.org"), &(uint64_t){0}, 1, &(unsigned){0}, &remote),
+                     RESOLVE_UNKNOWN);
+    store_view_close(&v);
+    fx_upkeep(&f);
+    assert_string_equal(targets_of(&f, "team@y.org"), "");
+    assert_string_equal(forward_of(&f, ANN), "Far@away.org bob@x.org ");
+    assert_string_equal(forward_of(&f, BOB), "Far@away.org ann+tag@x.org ");
+    assert_string_equal(forward_of(&f, EVE), "Far@away.org ");
+
+    assert_int_equal(domain_alias(&f, "x.net", "y.org"), 0);
+    const int64_t second = later(&f);
+    (void)later(&f);
+    assert_int_equal(domain_rename(&f, "x.org", "w.org", true), 0);
+    fx_upkeep(&f);
+    assert_string_equal(followed(&f, first, "Ann@x.net"), "ann@w.org");
+    assert_string_equal(followed(&f, first, "any@z.org"), "");
+    assert_string_equal(followed(&f, second, "any@z.org"), "any@z.org");
+    assert_int_equal(domain_alias_remove(&f, "x.net"), 0);
+    assert_string_equal(followed(&f, first, "ann@x.net"), "");
+    assert_string_equal(followed(&f, second, "eve@x.net"), "eve@y.org");
+    fx_close(&f);
+}
+
+static void test_addresses_in_a_script_keep_their_dates(void **state)
+{
+    static const char *const texts[] = {"redirect \"a@x.org\";", "notify \"mailto:b@x.org?cc=A@x.org\"; # c@x.org",
+                                        "# b@x.org a@x.org", "# b@x.org a@x.org c@x.org", "# b@x.org a@x.org c@x.org"};
+    struct buf dates[5] = {0};
+    struct dated_script script = {.text = slice_str(texts[0]), .modified_ms = 10};
+    (void)state;
+    for (int64_t i = 1; i < 5; i++) {
+        assert_int_equal(script_confirmed_ms(&script), 0);
+        script_dates_write(&script, slice_str(texts[i]), 10 + i, &dates[i]);
+        script = (struct dated_script){slice_str(texts[i]), buf_slice(&dates[i]), 10 + i};
+    }
+    assert_int_equal(script_date_find(&script, slice_str("a@X.org")), 10);
+    assert_int_equal(script_date_find(&script, slice_str("b@x.org")), 11);
+    assert_int_equal(script_date_find(&script, slice_str("c@x.org")), 13);
+    assert_int_equal(script_date_find(&script, slice_str("computed@x.org")), 10);
+    assert_int_equal(script_confirmed_ms(&script), 14);
+    for (size_t i = 0; i < 5; i++)
+        buf_close(&dates[i]);
+}
+
 static void test_releases_are_recorded(void **state)
 {
     struct fx f;
@@ -755,6 +851,8 @@ int main(void)
         cmocka_unit_test(test_administration_during_a_domain_rename),
         cmocka_unit_test(test_old_server_and_rename_exclude_each_other),
         cmocka_unit_test(test_list_senders_follow),
+        cmocka_unit_test(test_references_to_removed_domains),
+        cmocka_unit_test(test_addresses_in_a_script_keep_their_dates),
         cmocka_unit_test(test_releases_are_recorded),
         cmocka_unit_test(test_history_of_users),
         cmocka_unit_test(test_history_of_aliases),

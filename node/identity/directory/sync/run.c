@@ -10,15 +10,19 @@
 #include "node/core/runtime/waiter.h"
 #include "node/core/trace/trace.h"
 #include "store/domains.h"
+#include "store/removal.h"
 
 #include <openssl/rand.h>
 #include <stdio.h>
+#include <unistd.h>
 
 enum {
     BARRIER_MS = 10 * 1000,
     /* Other writes wait for one batch at most. The weight of a change is 1, and 1 more for so many addresses in it. */
     BATCH_WEIGHT = 128,
     ADDRESSES_PER_WEIGHT = 16,
+    SWEEP_POLL_US = 10 * 1000,
+    SWEEP_POLLS_MAX = 6000,
 };
 
 json_t *sync_text(const char *text)
@@ -204,12 +208,27 @@ static int step_end(struct session *s, struct change_write *w)
     return 0;
 }
 
+/* A user cannot get an address until the references to its previous owner are gone. */
+static bool awaits_sweep(struct store_view *v, const struct change_write *writes, size_t n)
+{
+    for (const struct change_write *w = writes; w < writes + n; w++)
+        if (w->change && w->change->phase != SYNC_ALIAS_REMOVE &&
+            store_removal_pending(v, slice_str(w->change->to ? w->change->to : w->change->address)))
+            return true;
+    return false;
+}
+
 /* One step of every change in the batch that has not ended. */
 static int batch_step(struct session *s, struct change_write *writes, size_t n, size_t step)
 {
     struct arena arena = {0};
     struct store_view *v;
-    int rc = view_open(s, &v);
+    int rc;
+    for (unsigned polls = 0; (rc = view_open(s, &v)) == 0 && polls < SWEEP_POLLS_MAX && awaits_sweep(v, writes, n);
+         polls++) {
+        store_view_close(&v);
+        usleep(SWEEP_POLL_US);
+    }
     if (rc)
         return rc;
     for (size_t i = 0; i < n; i++)
