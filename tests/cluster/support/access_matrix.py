@@ -104,6 +104,12 @@ def domain_rename(d):
     d.logins = {user: f"{user}@new-{d.name}" for user in d.logins}
 
 
+def token_streams_close(d):
+    """A stream checks its token at intervals, so it may or may not notice a short pause."""
+    for node in d.nodes:
+        d.held.pop(("token stream", node)).close()
+
+
 def outlive_clock_skew(d):
     wait_for(lambda: time.time() > d.created_s + 6, 60, "the clock stands still")
 
@@ -133,7 +139,7 @@ LOSSES = {
     "sending suspended": Loss([each("user", "lock", "@", "--only-sending")], set(), "`user lock --only-sending`"),
     "lock": Loss([each("user", "lock", "@")], LOCKED_OUT, "`user lock`", [each("user", "unlock", "@")], PAUSED_BY_LOCK),
     "lock with mail refused": Loss([each("user", "lock", "@", "--refuse-mail")], LOCKED_OUT),
-    "lock, unlock": Loss([each("user", "lock", "@"), each("user", "unlock", "@")], CONNECTIONS | WEB | {"link"}),
+    "lock, unlock": Loss([token_streams_close, each("user", "lock", "@"), each("user", "unlock", "@")], CONNECTIONS | WEB | {"link"}),
     "entry of a directory user disabled": Loss([directory(Slapd.disable), Domain.sync], LOCKED_OUT - {"link"}, "Lock in the directory",
                                                [directory(Slapd.enable), Domain.sync], PAUSED_BY_LOCK, "directory"),
     "leave": Loss([each("user", "leave", "@")], LOCKED_OUT, "[`user leave`](leavers.md)", [each("user", "reinstate", "@")], PAUSED_BY_LOCK),
@@ -173,9 +179,10 @@ LOSSES = {
     "second factor": Loss([second_factors_enroll], LOCAL | DIRECTORY | WEB - {"web stream"},
                           "[Second factor](web-logins.md#second-factor-totp) turned on",
                           [each("user", "totp", "remove", "@", users=WITHOUT_ROLE)], LOCAL | DIRECTORY),
-    "provider removed": Loss([domain("oidc", "remove", "@")], OAUTH | {"sso web login"}, "OpenID provider removed"),
-    "directory of all users removed": Loss([domain("directory", "remove", "@")], LOCAL | DIRECTORY | WEB, "Directory removed",
-                                           users="directory"),
+    "provider removed": Loss([domain("oidc", "remove", "@")], OAUTH | {"sso web login"}, "OpenID provider removed",
+                             [Domain.provider_set], OAUTH | {"sso web login"}),
+    "directory of all users removed": Loss([domain("directory", "remove", "@")], LOCAL | DIRECTORY | CONNECTIONS | WEB,
+                                           "Directory removed", [Domain.directory_set], LOCAL | DIRECTORY, "directory"),
     "credentials revoked": Loss([each("user", "credentials", "revoke", "@")], APP | OAUTH | REVOKED, "`user credentials revoke`"),
     "secured": Loss([each("user", "secure", "@")], OWN | REVOKED, "`user secure`", [each("user", "unlock", "@")], DIRECTORY),
     "secured, unlock": Loss([each("user", "secure", "@"), DIRECTORY_CHANGE, each("user", "unlock", "@")], OWN | REVOKED),

@@ -191,9 +191,15 @@ class Domain:
     def create(self):
         self.ctl("domain", "add", self.name)
         self.local_add(*self.local, "bob")
+        self.directory_set()
+        self.provider_set()
+
+    def directory_set(self):
         self.slapd.configure(self.admin, self.name, "--sync-interval", "0", "--server-timeout", "30", "--cache-time", "3600",
                              "--user-filter", f"(ou={self.name})")
         self.sync()
+
+    def provider_set(self):
         self.ctl("oidc", "set", self.name, "--issuer", self.provider.issuer, "--audience", "mail", "--client-id", "merlion",
                  "--client-secret-file", "-", text="secret\n")
 
