@@ -604,11 +604,11 @@ static void entry_same(struct store_view *v, struct place p)
     if (e->account && h->former && h->former != e->account)
         expect(store_address_is_reassigned(v, slice_str(text), h->former_until_ms - 1), v, "former owner", text);
     if (h->former && h->former != e->account && e->account) {
-        struct arena a = {0};
+        struct arena arena = {0};
         struct slice named = slice_str(text);
-        expect(!store_reference_follow(v, &a, h->former_until_ms - 1, &named) || !slice_eq(named, slice_str(text)), v,
+        expect(!store_reference_follow(v, &arena, h->former_until_ms - 1, &named) || !slice_eq(named, slice_str(text)), v,
                "old reference", text);
-        arena_close(&a);
+        arena_close(&arena);
     }
     expect((store_alias_find(v, slice_str(text), &targets) == 0) == (is_used(e) && !e->account), v, "kind", text);
     if (is_primary(p.domain) && e->emptied && e->has_send_as)
