@@ -115,7 +115,7 @@ function secondFactorCard(address) {
     const totp = await call("user totp show", { address });
     const remove = () => destroy({
       title: `Turn off two-step verification for ${address}?`,
-      description: "The password alone is then enough to sign in. Make sure that the request really comes from this user.",
+      description: "The password alone then opens the user's mail. Make sure that the request really comes from this user.",
       submit: "Turn off",
       action: () => call("user totp remove", { address }),
       done: "Turned off two-step verification.",

@@ -215,7 +215,7 @@ def short_logins(front: Any, owner: Any) -> None:
         check(Jmap(node, "user1").session()["username"] == ANN, "JMAP as another user")
         check(Dav(node, "user1").propfind(Dav(node, ANN).calendar, "D:displayname"), "DAV as another user")
         api = Api(node)
-        api.login("user1", PASSWORD)
+        api.login("user1", PASSWORD, second_factor=False)
         check(api.call("session show")["address"] == ANN, "a web login as another user")
     refused("AUTHENTICATIONFAILED", Imap, front, "user1", "wrong")
 

@@ -101,6 +101,7 @@ def second_factor(node, user, app):
     tries = [login(node, user, **more) for more in ({}, {"code": app.wrong()}, {"code": app.recovery[0]}, {"code": code}, {"code": code})]
     same([status for status, _ in tries], [401, 401, 503, 200, 401], "no code, a wrong one, a recovery code, the right one, its replay")
     same(subjects(tries[3][1]), ["for bob"], "the mail of a user who has never used webmail")
+    same(Jmap(node, user).http("GET", SESSION).status, 401, "the password alone in a mail client")
     same(login(node, user, "https", code=code)[0], 503, "a login to the console")
     return tries[3][1]
 
