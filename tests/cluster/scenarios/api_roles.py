@@ -504,6 +504,6 @@ def run(t):
     t.say("principals")
     # The order matters: from `targets` on, the domain's own requests put the other domain's name into its records.
     for part in (document, plant, lists, identifiers, references, inside, targets, outside, inheritance, policies, helpdesk_quota, audit,
-                 audit_shares, recipes, disruptive):
+                 audit_shares, disruptive, recipes):
         part(w)
         t.say(part.__name__)
