@@ -73,8 +73,11 @@ static json_t *checkers_describe(const struct config *c, const json_t *ports, st
 json_t *way_report_new(const struct config *c, const struct ways_node *node, struct proxy_watch *watch)
 {
     json_t *ports = ports_describe(c, node), *checkers = checkers_describe(c, ports, watch);
-    return json_pack("{s:s, s:b, s:b, s:o, s:o}", "name", c->name, "listening", node->is_listening, "probes",
-                     node->probes_remotely, "ports", ports, "checkers", checkers);
+    bool is_proxied = false;
+    for (unsigned i = 0; i < c->listener_n; i++)
+        is_proxied |= c->clients && c->listeners[i].listener.proxy;
+    return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o}", "name", c->name, "listening", node->is_listening, "proxied",
+                     is_proxied, "probes", node->probes_remotely, "ports", ports, "checkers", checkers);
 }
 
 /* ---- the exchange ---- */

@@ -2,6 +2,7 @@
  * 0.8.0 sends nothing. Main thread, unless noted.
  *
  *   {name, listening,
+ *    proxied,   a listener expects the PROXY protocol (since 0.9.0)
  *    probes,    its probe comes from another machine than the load balancer's
  *    settled,   it has run for long enough to have seen every load balancer's health checks
  *    ports:     {PORT: {service, address, ready}}, of its listeners that expect the PROXY protocol
@@ -30,7 +31,7 @@ struct way_reports {
     int64_t due_ms;
 };
 
-/* A new report with "name", "listening", "probes", "ports" and "checkers". */
+/* A new report with "name", "listening", "proxied", "probes", "ports" and "checkers". */
 json_t *way_report_new(const struct config *c, const struct ways_node *node, struct proxy_watch *watch);
 
 void way_reports_close(struct way_reports *r);

@@ -65,6 +65,7 @@ void balancer_sources_update(json_t **known, const struct config *c, const struc
                              struct store_view *v)
 {
     json_t *next = json_object();
+    size_t behind_others = 0; /* members that expect a load balancer, but run none */
     for (void *i = json_object_iter(*known); i; i = json_object_iter_next(*known, i)) {
         struct store_member member;
         uint64_t id;
@@ -73,13 +74,15 @@ void balancer_sources_update(json_t **known, const struct config *c, const struc
             json_object_set(next, json_object_iter_key(i), json_object_iter_value(i));
     }
     for (const struct member_report *m = reports->members; m < reports->members + REPLICATION_MEMBERS_MAX; m++)
-        if (m->json)
+        if (m->json) {
             report_read(next, m);
+            behind_others += json_get_bool(m->json, "proxied") && !json_object_get(m->json, "balancer");
+        }
     if (!json_equal(next, *known))
         save(next, c);
     json_decref(*known);
     *known = next;
-    /* A mistake in one member's maild.conf must not cut the others off from their separate load balancers. */
-    const bool has_shared_address = c->shared_address || json_object_size(next) > 1;
+    /* One member's shared address must not cut a cluster off from separate load balancers that --balancer named by their subnet. */
+    const bool has_shared_address = json_object_size(next) >= behind_others;
     publish(next, has_shared_address, store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS);
 }
