@@ -326,6 +326,7 @@ def nightly_backup(operator):
     m, title = operator.machines["mail1"], "Off-site copies with restic"
     *said, code = m.output("mailctl backup /var/tmp/x; echo $?")
     check(code == "5" and "same directory" in said[0], f"a backup into maild's private /var/tmp: {said}")
+    m.feed("rm -f /root/storage.key", "")  # from the backups to a bucket
     operator.follow(recipe("Schedule nightly backups"))
     m.feed("systemctl is-enabled merlion-backup.timer && systemctl is-active merlion-backup.timer", "")
     path, text = re.search(r"(?m)^    # (/etc/systemd/\S+)\n((?:    .+\n)+)", chapter(title)).groups()
@@ -376,9 +377,11 @@ def cluster_lost(operator):
     operator.do(m, "apt install restic ./*.deb")
     operator.follow(recipe("Fetch the off-site copy"))
     m.feed("chown -R 4711 /var/lib/merlion-backup", "")  # the user merlion may have had another id
+    *said, code = m.output("merlion-setup --restore; echo $?")
+    check(code == "1" and "with --key-file" in " ".join(said), f"a restore without the keys: {said}")
     operator.follow(recipe("Restore the whole cluster"))
     m.feed("systemctl is-enabled maild && systemctl stop maild", "")
-    *said, code = m.output("merlion-setup --restore; echo $?")
+    *said, code = m.output("merlion-setup --restore --key-file /root/storage.key; echo $?")
     check(code == "1" and "contains a node's data" in " ".join(said), f"a restore over a node's data: {said}")
     m.feed("merlion-setup", "")
     seen = subjects(m.address)
