@@ -349,7 +349,7 @@ def second_factor(s):
     for row in (s.ctl(f"user totp recovery-codes {BOB} --yes") or {}).get("recovery_codes", [])[:1]:
         s.ctl(f"user totp verify {BOB} CODE", CODE=row["code"])
     s.ctl(f"user totp show {BOB}")
-    s.ctl("user totp policy example.org helpdesk")
+    s.ctl("user totp policy example.org all --yes")
     s.ctl("user totp policy example.org none")
     s.ctl(f"user totp remove {BOB} --yes")
 

@@ -11,6 +11,7 @@ from support.mailctl import queue
 from support.oidc import expect, package_folder, providers_start, token_login
 from support.sink import Behaviour, Sink
 from support.submit import Submit, message
+from support.totp import App, totp
 
 
 class Scenario:
@@ -25,6 +26,7 @@ class Scenario:
         self.node = self.cluster.nodes[0]
         self.admin, self.user, self.reused, self.renamed, self.heir = self.cluster.add_users(5)
         self.node.ctl("role", "grant", self.admin, "administrator")
+        totp(self.node, "confirm", self.admin, App(totp(self.node, "enroll", self.admin)["uri"]).code(-days * DAY))
         self.node.ctl("oidc", "set", self.user.split("@")[1], "--issuer", provider.issuer, "--audience", "mail")
         self.node.ctl("settings", "set", "queue.hosts", f"later.example 127.0.0.1:{sink.port}")
         self.node.ctl("settings", "set", "queue.schedule", "1s")
