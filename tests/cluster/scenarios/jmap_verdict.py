@@ -126,6 +126,25 @@ def stored_by_clients(node):
     same(error.get("type"), "invalidArguments", "without the capability")
 
 
+def colleagues(node):
+    """Mail on behalf of a colleague names the user, also by JMAP, when it is scheduled, and in any spelling of the domain."""
+    node.ctl("settings", "set", "queue.sender", "own")
+    node.ctl("domain", "alias", "add", "bücher.example", DOMAIN)
+    bob = Jmap(node, BOB)
+    inbox = {bob.call("Mailbox/query", filter={"role": "inbox"})["ids"][0]: True}
+    authors = CAROL, "carol@BÜCHER.example", "carol@xn--bcher-kva.example", "carol@ｂücher.example。"
+    for n, author in enumerate(authors):
+        blob = bob.upload(message(f"Colleague {n}", f"Carol <{author}>", f"Sender: {BOB}\r\n"))["blobId"]
+        draft = bob.call("Email/import", emails={"a": {"blobId": blob, "mailboxIds": inbox}})["created"]["a"]["id"]
+        envelope = {"mailFrom": {"email": BOB, "parameters": {"HOLDFOR": "1"} if n == 0 else None}, "rcptTo": [{"email": ANN}]}
+        bob.call("EmailSubmission/set",
+                 create={"a": {"emailId": draft, "identityId": bob.call("Identity/get")["list"][0]["id"], "envelope": envelope}})
+    wait_for(lambda: "Colleague 0" in emails(node), 30, "the scheduled message does not arrive")
+    ids = [email["id"] for subject, email in emails(node).items() if subject.startswith("Colleague")]
+    same([email["from"] for email in Jmap(node, ANN).call("Email/get", ids=ids, properties=["from"])["list"]],
+         [[{"name": f"Carol via {BOB}", "email": BOB}]] * len(authors), "the authors")
+
+
 def scripts(node):
     script = f'''require "editheader";
         addheader "X-Note" "seen";
@@ -201,7 +220,7 @@ def run(t):
                                         f"filter.rspamd=127.0.0.1:{spam_filter.port}"]).nodes[0]
     node.ctl("settings", "set", "check.trusted", "none")
     users_add(node)
-    for part in inbound, submitted, stored_by_clients, scripts, waiting_copy:
+    for part in inbound, submitted, colleagues, stored_by_clients, scripts, waiting_copy:
         part(node)
         t.say(part.__name__)
     backup = t.folder("backup")

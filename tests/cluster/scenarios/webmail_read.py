@@ -277,6 +277,7 @@ def invitation(w, reader):
 def run(t):
     remote, w = Remote(t), Webmail(t, records=RECORDS)
     w.ctl("settings", "set", "check.trusted", "none")
+    w.ctl("domain", "spoofing", "cluster", "off")  # colleagues' mail is delivered without a login
     reader = Reader(w)
     conversation(w, reader)
     text(w, reader, remote)
