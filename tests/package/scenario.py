@@ -201,7 +201,7 @@ def twice(machines, token):
     check('"administrator"' in said, f"a new cluster requires no second factor of administrators:\n{said}")
     spoofing = "mailctl domain spoofing cluster"
     said = machines["mail1"].feed(f"{spoofing} --json", "")
-    check(json.loads(said)["action"] == "junk", f"a new cluster accepts forged mail from its own domains:\n{said}")
+    check(json.loads(said)["effective"] == "junk", f"a new cluster accepts forged mail from its own domains:\n{said}")
     machines["mail1"].feed(f"{policy} all --yes && {spoofing} reject", "")
     said = machines["mail1"].feed("merlion-setup", "")
     check("is left unchanged" in said and "serves mail" in said, f"merlion-setup a second time:\n{said}")
