@@ -85,8 +85,7 @@ def role_lines(node, laptop):
                    {"role": "domain-administrator"}):
         check(node.ctl("apply", "-", text=json.dumps({"grant": BOB, **fields}), ok=False).returncode == 2, fields)
     node.ctl("apply", "-", "--prune-users", "3", "--yes", text=exported)
-    check(roles(node) == {BOB: ("helpdesk", [DOMAIN])}, roles(node))
-    node.ctl("role", "revoke", BOB)
+    check(roles(node) == {}, f"an old export grants a revoked role: {roles(node)}")
 
 
 def tokens(cluster, laptop):

@@ -182,7 +182,7 @@ LOSSES = {
     "provider removed": Loss([domain("oidc", "remove", "@")], OAUTH | {"sso web login"}, "OpenID provider removed",
                              [Domain.provider_set], OAUTH | {"sso web login"}),
     "directory of all users removed": Loss([domain("directory", "remove", "@")], LOCAL | DIRECTORY | CONNECTIONS | WEB,
-                                           "Directory removed", [Domain.directory_set], LOCAL | DIRECTORY, "directory"),
+                                           "Directory removed", [Domain.directory_set], LOCAL | DIRECTORY | WEB, "directory"),
     "credentials revoked": Loss([each("user", "credentials", "revoke", "@")], APP | OAUTH | REVOKED, "`user credentials revoke`"),
     "secured": Loss([each("user", "secure", "@")], OWN | REVOKED, "`user secure`", [each("user", "unlock", "@")], DIRECTORY),
     "secured, unlock": Loss([each("user", "secure", "@"), DIRECTORY_CHANGE, each("user", "unlock", "@")], OWN | REVOKED),

@@ -6,6 +6,7 @@
 #include "store/grants.h"
 #include "store/mirror/internal.h"
 #include "store/ownership.h"
+#include "store/safe_defaults.h"
 #include "store/tables/global_id_schema.h"
 #include "store/views/address.h"
 #include "tests/unit/store/support_attributes.h"
@@ -445,6 +446,13 @@ static void a_personal_token_expires_without_its_maker(void **state)
     static const char *const makers[] = {"token:laptop", TOKEN_PROGRAM_MARK "token:laptop"};
     static const char *const names[] = {"api-token/personal", "api-token/program"};
     (void)state;
+    Merlion__FormatRaise raise = MERLION__FORMAT_RAISE__INIT;
+    raise.format = STORE_FORMAT_SAFE_DEFAULTS;
+    COMMAND(c, format_raise, FORMAT_RAISE, raise);
+    for (size_t i = 0; i < 2; i++) {
+        fx_format(&x.stores[i], raise.format);
+        OK(fx_run(&x.stores[i], &c));
+    }
     OK(fx_domain(x.from, "z.org", ""));
     struct token_record t = {.created_ms = 5, .maker = fx_user(x.from, "zed@z.org", 0)};
     OK(fx_attribute_set(x.from, MX_DOMAIN, DOMAIN_ID_ATTRIBUTE, "xxxxxxxx"));
