@@ -60,6 +60,8 @@ class Owner(Operator):
                 "Secret key: ": "secret", "Password on the old server: ": OLD_PASSWORD, **super().answers(machine)}
 
     def spoken(self, command):
+        """The test reaches single nodes as a load balancer would, so the cluster must trust it."""
+        command = command.replace("--new --shared-address", f"--new --balancer {NETWORK} --shared-address")
         return command if self.has_spam_filter else command.replace("--spam-filter", "--no-spam-filter")
 
     def do(self, machine, command):
@@ -192,7 +194,7 @@ def joined_twice(machine, token, first):
     check("serves mail" in said and "was already a member" not in said, f"a stopped member repeats its join:\n{said}")
     ours, theirs = (m.output(rf"sed -n 's/{m.address}/OWN/; /^\[http/,$p' /etc/merlion/maild.conf | grep -v -e '^#' -e '^$' | sort")
                     for m in (machine, first))
-    check(f"proxy_trusted = {NETWORK}" in ours and ours == theirs, f"--inherit has written {ours}, not {theirs}")
+    check(f"proxy_trusted = {SHARED} {NETWORK}" in ours and ours == theirs, f"--inherit has written {ours}, not {theirs}")
 
 
 def twice(machines, token):

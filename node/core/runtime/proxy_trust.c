@@ -2,12 +2,7 @@
 
 #include "base/bit_prefix.h"
 
-#include <errno.h>
-#include <netinet/in.h>
 #include <pthread.h>
-#include <unistd.h>
-
-enum { HOST_BITS = 128, IPV4_OFFSET = 12 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct member_balancers members;
@@ -19,36 +14,13 @@ void proxy_trust_set(const struct member_balancers *given)
     pthread_mutex_unlock(&lock);
 }
 
-/* Whether an IPv4 network ends with a broadcast address of this machine, to which the kernel refuses to connect. Nothing is sent.
- * The list of interfaces would need netlink, which deploy/maild.service forbids. */
-static bool ends_like_own_subnet(const struct network *n)
-{
-    struct sockaddr_in last = {.sin_family = AF_INET};
-    struct in6_addr address;
-    memcpy(&address, n->address, sizeof address);
-    const int fd = IN6_IS_ADDR_V4MAPPED(&address) ? socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
-    if (fd < 0)
-        return false;
-    memcpy(&last.sin_addr, n->address + IPV4_OFFSET, sizeof last.sin_addr);
-    last.sin_addr.s_addr |= htonl((uint32_t)((1ULL << (HOST_BITS - n->bits)) - 1));
-    const bool is_broadcast = connect(fd, (const struct sockaddr *)&last, sizeof last) != 0 && errno == EACCES;
-    close(fd);
-    return is_broadcast;
-}
-
-/* The entry that merlion-setup wrote for this shared address, or nullptr. Entries from --balancer may contain that address too: then
- * it is this machine's subnet, or else the narrowest. Of two equal entries, the operator has named the second. */
+/* The entry that merlion-setup wrote for this shared address, or nullptr. Those from --balancer follow it. */
 static const struct network *subnet_find(const struct network *listed, unsigned n, const struct network *shared)
 {
-    const struct network *found = nullptr;
-    for (const struct network *entry = listed; entry < listed + n; entry++) {
-        if (!bit_prefix_eq(shared->address, entry->address, entry->bits) || (found && found->bits == entry->bits))
-            continue;
-        const struct network *wide = found && found->bits < entry->bits ? found : entry;
-        const struct network *narrow = wide == entry ? found : entry;
-        found = !narrow || ends_like_own_subnet(wide) ? wide : narrow;
-    }
-    return found;
+    for (const struct network *entry = listed; entry < listed + n; entry++)
+        if (bit_prefix_eq(shared->address, entry->address, entry->bits))
+            return entry;
+    return nullptr;
 }
 
 static bool is_setup_subnet(const struct network *listed, unsigned n, const struct network *entry)
