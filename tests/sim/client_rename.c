@@ -86,21 +86,25 @@ static void user_remove(struct client *c)
     client_propose(c, &command, NULL);
 }
 
-/* Only its target may send as it. */
+/* Only its target may send as it. Some are a former address that the directory sync passes on. As there, those form no circle. */
 static void alias_add(struct client *c)
 {
     COMMAND(AliasAdd, alias_add, ALIAS_ADD);
     char *target = address_any();
     op.address = address_any();
+    const bool is_former = strncmp(op.address, target, strlen("p0")) == 0; /* it might be its own target */
+    if (is_former && !plan.removal)
+        return;
+    if (is_former)
+        target = sim_chance(500000) ? "p0@sim.test" : "p2@sim.test";
     op.targets = &target;
     op.n_targets = 1;
     Merlion__Attribute send_as = attribute_make(ATTRIBUTE_LIST_SEND_AS, target);
     Merlion__Attribute login = attribute_make(OLD_LOGIN_ATTRIBUTE, "1");
-    Merlion__Attribute former = attribute_make("directory.alias", target[4] == '0' ? "former 0" : "former 1");
-    op.attributes = (Merlion__Attribute *[]){&send_as, target[1] == '1' ? &login : &former};
-    op.n_attributes = target[1] == '1' || plan.removal ? 2 : 1;
-    if (strncmp(op.address, target, strlen("p0")) != 0) /* else it might be its own target */
-        client_propose(c, &command, NULL);
+    Merlion__Attribute former = attribute_make("directory.alias", target[1] == '0' ? "former 0" : "former 2");
+    op.attributes = (Merlion__Attribute *[]){&send_as, is_former ? &former : &login};
+    op.n_attributes = is_former || target[1] == '1' ? 2 : 1;
+    client_propose(c, &command, NULL);
 }
 
 static void alias_remove(struct client *c)
