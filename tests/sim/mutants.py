@@ -273,12 +273,12 @@ MUTANTS = {
     # Format 8: the references to removed domains and domain aliases (plan.rename), and the dates of scripts (plan.sieve).
     "removed-domain-stays-a-target": [("store/apply/op_domain.c", "removal_domain_begin(s, name,", "(void)(s, name,")],
     "edit-renews-addresses": [("store/apply/op_script.c", "script_dates_write(&old, text, s->st.time_ms, &dates);", "(void)0;")],
-    "former-address-passes-on-its-references": [("store/apply/op_alias.c", "= is_reassigned(s,", "= false && is_reassigned(s,")],
+    "former-address-passes-on-its-references": [("store/apply/op_alias.c", "is_reassigned(s, c->alias_add,", "false && is_reassigned(s, c->alias_add,")],
     "domain-alias-loses-its-references": [("store/apply/op_domain_alias.c", "(s, alias, primary);", "(s, alias, slice_first(primary, 0));")],
     # Format 6: a paired cluster reports a removal (plan.rename).
     "paired-address-stays-a-target": [("store/apply/address_change.c", "    removal_begin(s, address);\n", "")],
     "paired-domain-keeps-its-name": [("store/apply/op_domain_rename.c", ".phase = RENAME_TARGETS", ".phase = RENAME_FORWARDS")],
-    "domain-added-during-paired-rename": [("store/apply/op_domain_rename.c", "&& !domain_known(s, name)", "&& false")],
+    "domain-added-during-paired-rename": [("store/apply/op_domain_rename.c", "domain_in_rename(s, name) && !domain_known(s, name)", "false")],
     "peer-renames-a-local-domain": [("store/apply/address_change.c", "!domain_is_here(s, t_r->from) &&", "")],
     "peer-removes-a-local-address": [("store/apply/address_change.c", "domain_is_here(s, address_domain(t.from)))", "false)")],
     # Format 3: renames and domain aliases (plan.rename).
