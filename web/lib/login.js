@@ -132,7 +132,7 @@ export function linkPage(secret, onDone) {
     /** @type {Promise<Api.Result<"link show">>} */
     const shown = request({ method: "POST", path: "/links/show" }, { secret });
     const link = await shown.catch(error => {
-      if (error instanceof Problem && error.status >= 400 && error.status < 500 && error.status !== 429)
+      if (error instanceof Problem && error.status >= 400 && error.status < 500 && ![403, 429].includes(error.status))
         return null;
       throw error;
     });

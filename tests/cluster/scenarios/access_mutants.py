@@ -27,6 +27,8 @@ MUTANTS = {
     "cached oauth token": ("credentials revoked", ADMISSION, " + (uint64_t)credentials_revoked_ms(v, a->id)", ""),
     "web login": ("new password", ADMISSION, "put_le64(parts + 8, account_password_version(v, a));", "put_le64(parts + 8, 0);"),
     "api token": ("secured", "node/admin/accounts/user_credentials.c", "token_maker(s->v, &t) != s->maker", "true"),
+    "api token of a token": ("role revoked", "node/admin/roles/role_change.c", "&& token_is_personal(&t) &&", "&& false &&"),
+    "link of a token": ("lock", "node/identity/access/link_record.c", " || token_standing(v, &token) != TOKEN_ACTIVE", ""),
     "domain's api token": ("domain suspended", ADMISSION, "c->domain_n && !c->read_only ? DENIED_SUSPENDED : ADMITTED", "ADMITTED"),
     "link for another user": ("lock", ADMISSION, "account_admit(v, &maker, NULL) != ADMITTED", "false"),
     "directory connection": ("new directory password, login", "node/identity/auth/password_history_write.c",

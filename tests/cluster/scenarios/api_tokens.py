@@ -206,9 +206,9 @@ def links(cluster, laptop):
             node.ctl(*command.format(BOB).split(), text=PASSWORD)
             check(api.refused("link redeem", secret=secret, password=NEW_PASSWORD).status == 404, f"a link works after {command}")
     secret = secret_of(node, "user", "reset-link", BOB)
-    for role in "none", "auditor":
-        node.ctl("apply", "-", text=json.dumps({"grant": BOB, "role": role}))
-    check(Api(node, source="127.0.9.2").refused("link show", secret=secret).status == 404, "a link works after apply restored the role")
+    node.ctl("apply", "-", text=json.dumps({"grant": BOB, "role": "none"}))
+    node.ctl("role", "grant", BOB, "auditor")
+    check(Api(node, source="127.0.9.2").refused("link show", secret=secret).status == 404, "a link works after the role has returned")
     for words in ["--expires", "never"], ["--expires", "31d"]:
         check(node.ctl("user", "reset-link", BOB, *words, ok=False).returncode == 2, words)
 

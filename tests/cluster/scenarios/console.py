@@ -288,6 +288,9 @@ def grant_access(c):
     check(len(c.secret()) > 30, "no token is shown")
     c.look("access")
     check([(t["name"], t["role"]) for t in c.ask_ctl("token", "list")["tokens"]] == [("dashboard", "auditor")], "the token is not stored")
+    c.button("Make dashboard a program's token")
+    c.submit("Make it a program's", "A program")
+    wait_for(lambda: c.ask_ctl("token", "list")["tokens"][0]["kind"] == "program", 30, "the token is still personal")
     c.button("Revoke the token dashboard")
     c.submit("Revoke token", "No API tokens")
 

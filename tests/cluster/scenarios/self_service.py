@@ -434,6 +434,17 @@ def password_change(w, page):
     check(not w.accepts(tablet), "the app password was not revoked")
     check(w.accepts(w.password) and not w.accepts(old), "IMAP does not follow the password change")
 
+    phone = w.json("user", "app-password", "add", ANN, "Old phone")["password"]
+    w.go("Forwarding")
+    w.go("Password")
+    page.see("These are: Old phone.")
+    for label in "Current password", "New password", "Repeat the new password":
+        page.fill(label, w.password)
+    page.tick("Also sign out the devices that have an app password")
+    page.click("button", "Change password")
+    page.see("Your password has been changed.")
+    check(not w.accepts(phone), "the devices were not signed out")
+
 
 def reset_link(w, page):
     page.click("button", "Sign out")
