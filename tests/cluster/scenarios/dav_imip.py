@@ -69,7 +69,7 @@ def forwarded(o):
     text = meeting("passed-on", ANN, [CAT]).replace("VERSION:2.0", "VERSION:2.0\r\nMETHOD:REQUEST")
     send(Submit(o.node, BOB), BOB, [CAT], f"From: <{ANN}>\r\nSender: <{BOB}>\r\nContent-Type: text/calendar\r\n\r\n{text}".encode())
     o.settle()
-    same((methods(o.mail(CAT), "passed-on"), o.cat.copy("passed-on"), o.ann.copy("passed-on")), (["REQUEST"], "", ""), "a forwarded meeting")
+    same((methods(o.mail(CAT), "passed-on"), o.cat.copy("passed-on"), o.ann.copy("passed-on")), (["REQUEST"], "", ""), "what arrives")
 
 
 def replies(o):
