@@ -282,7 +282,7 @@ def secret_is_kept(cluster, ours, backup):
     check(not any(CLIENT_SECRET in text for text in shown), "the client secret is shown")
     node.ctl("oidc", "remove", "example.org", "--yes")
     expect("refused", "a token after oidc remove", node, ANN, ours.token(ANN))
-    node.ctl("apply", "-", "--yes", text=exported)
+    node.ctl("apply", "-", "--yes", "--restore-access", text=exported)
     node.ctl("cluster", "renew")
     node.ctl("domain", "rename", "example.org", "renamed.example")
     expect("accepted", "an opaque token after apply, renew and rename", node, "ann@renamed.example", ours.token(ANN, format="opaque"))

@@ -211,7 +211,7 @@ def administration(w):
     check(len(w.json("sender list")["entries"]) == 1804, "the pages of the list do not add up")
     check(len(w.json("sender list --for example.org")["entries"]) == 900, "the pages of one scope do not add up")
     w.run(f"alias set {ALL} --senders anyone --send-as none")
-    w.node.ctl("apply", "-", "--yes", text=before)
+    w.node.ctl("apply", "-", "--yes", "--restore-access", text=before)
     check(w.run("export").stdout == before, "apply does not restore the export")
 
     for line in ("sender block com", "sender block 0.0.0.0/0", "sender allow ::/0", f"alias set {ALL} --senders nobody@example.org",
