@@ -10,10 +10,10 @@
 
 enum { SLOTS_MAX = 1024, CLIENTS_MAX = 1000 }; /* the newest 64 MB of the trace */
 
-static const struct effect checked = {
-    "private-networks-checked",
-    "Mail from private addresses is checked and scanned, unless check.trusted names them (listed from this node's trace)",
-    "address", "addresses"};
+static const struct effect checked = {"private-networks-checked",
+                                      "Mail from private addresses is checked and scanned, unless check.trusted names "
+                                      "them (listed from this node's trace)",
+                                      "address", "addresses"};
 static const struct effect distrusted = {
     "proxy-subnet-distrusted",
     "In the subnet of the shared address, only the members and what --balancer named may send PROXY headers", "address",
