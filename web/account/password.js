@@ -1,7 +1,7 @@
 // Changing the user's own password.
 
 import { call, session, setSession } from "../lib/api.js";
-import { button, card, empty, notice, page, row } from "../lib/components.js";
+import { button, card, empty, loaded, notice, page, row } from "../lib/components.js";
 import { bullets, credentialNames } from "../lib/credentials.js";
 import { fill, h } from "../lib/dom.js";
 import { form } from "../lib/forms.js";
@@ -55,9 +55,9 @@ function passwordCard(devices) {
 export const passwordScreen = {
   id: "password",
   title: t("Password"),
-  render: async () => session().password === "local" ?
+  render: () => session().password === "local" ?
     page({ title: t("Password"), description: t("Changing it signs you out of other browsers and mail apps.") },
-      passwordCard((await call("user credentials list", { address: me() })).app_passwords)) :
+      loaded(async () => passwordCard((await call("user credentials list", { address: me() })).app_passwords))) :
     page({ title: t("Password") }, card({}, empty(t("Your organization manages your password"),
       t("Change it where you change the password of your company account, or ask your administrator.")))),
 };

@@ -175,7 +175,7 @@ def domain_administrator(node):
 
     for user in boss, team:
         node.ctl("user", "hold", user)
-        Imap(node, user, PASSWORD).append("INBOX", b"Subject: evidence\r\n\r\ntext\r\n")
+        Imap(node, user, ask(node, "user", "app-password", "add", user)["password"]).append("INBOX", b"Subject: evidence\r\n\r\ntext\r\n")
     check([api.call("user show", address=user)["held"] for user in (boss, team)] == [False, True], "the own legal hold is shown")
     preview = api.call("mail purge", subject="evidence", dry_run=True)
     check(preview["messages"] == 2 and team in json.dumps(preview["held"]) and boss not in json.dumps(preview), preview)
