@@ -379,8 +379,6 @@ def cluster_lost(operator):
     operator.do(m, "apt install restic ./*.deb")
     operator.follow(recipe("Fetch the off-site copy"))
     m.feed("chown -R 4711 /var/lib/merlion-backup", "")  # the user merlion may have had another id
-    *said, code = m.output("merlion-setup --restore; echo $?")
-    check(code == "1" and "with --key-file" in " ".join(said), f"a restore without the keys: {said}")
     operator.follow(recipe("Restore the whole cluster"))
     m.feed("systemctl is-enabled maild && systemctl stop maild", "")
     *said, code = m.output("merlion-setup --restore --key-file /root/storage.key; echo $?")

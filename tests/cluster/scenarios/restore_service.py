@@ -17,7 +17,7 @@ def backed_up(lan):
         session.append("INBOX", None, None, b"Subject: kept\r\n\r\nHello.\r\n")
     wait_for(lambda: any(job["name"] == "config-copy" and job["runs"] and job["ok"] for job in old.ask("node jobs")["jobs"]), PATIENCE_S,
              lambda: old.ctl("node", "jobs"), 0.3)
-    old.ctl("backup", backup, "--plain")
+    old.ctl("backup", backup, "--key-to", lan.dir / "storage.key")
     check(not old.works(f"grep -rqF -e \"$(sed -n 2p {lan.dir}/mail.key)\" -e 'by hand' /var/lib/merlion {backup}"),
           "a copy is not encrypted")
     return old, backup
@@ -29,6 +29,9 @@ def run(t):
         new = lan.add(4)[0]
         new.must("echo merlion:x:0:0::/:/bin/false >>/etc/passwd; echo merlion:x:0: >>/etc/group")
         restore = f"merlion-setup --restore {backup} --inherit --host {new.host}"
+        r = new.run(restore)
+        check(r.returncode == 1 and "with --key-file" in r.stderr, f"a restore without the keys: {r}")
+        restore += f" --key-file {lan.dir}/storage.key"
         r = new.run(restore)
         check(r.returncode == 1 and f"another machine has {SHARED}" in r.stderr, f"a rehearsal takes the old cluster's address: {r}")
         r = new.run(restore + " --shared-address 198.51.100.1")
