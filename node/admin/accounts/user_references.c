@@ -116,7 +116,7 @@ static json_t *options_scan(const struct admin_call *c)
 static void options_scanned(struct admin_call *c, json_t *found)
 {
     json_t *inherits = json_object_get(c->answer, "inherits");
-    json_t *added = json_array();
+    json_t *added = json_array(), *scripts = json_array();
     for (size_t i = 0; i < json_array_size(found) && json_array_size(inherits) < REFERRERS_MAX; i++) {
         const json_t *r = json_array_get(found, i);
         const char *kind = json_get_string(r, "kind");
@@ -126,12 +126,17 @@ static void options_scanned(struct admin_call *c, json_t *found)
                                   strcmp(kind, "script") ? json_string(name) : json_sprintf("%s of %s", detail, name));
         if (!referrers_have(inherits, entry)) {
             json_array_append(inherits, entry);
-            json_array_append(added, entry);
+            json_array_append(strcmp(kind, "script") ? added : scripts, entry);
         }
         json_decref(entry);
     }
     json_t *notes = referrers_notes(added, "already names this address, which now means the new user");
     json_array_extend(json_object_get(c->answer, "notes"), notes);
+    json_decref(notes);
+    notes = referrers_notes(scripts, "names this address. A redirect that was written for a previous owner does not "
+                                     "reach the new user");
+    json_array_extend(json_object_get(c->answer, "notes"), notes);
+    json_decref(scripts);
     if (!found)
         admin_note(c->answer, json_string("This node could not check the settings, lists and Sieve scripts for the "
                                           "address: see mailctl user references."));

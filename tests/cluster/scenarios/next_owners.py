@@ -4,13 +4,15 @@ import os
 
 from support import upgrading
 from support.checks import same
-from support.cluster import PASSWORD, check
+from support.cluster import PASSWORD, check, wait_for
 from support.jmap_sending import User, envelope
 from support.mailctl import ask
 from support.sieve_world import DOMAIN, World
+from support.smtp import send
+from support.submit import Submit, message
 
 NOTICE = "Mail filter error"
-OLD, GONE, RENAMED = "old.example", "gone.example", "renamed.example"
+OLD, GONE, RENAMED, STAGED = "old.example", "gone.example", "renamed.example", "staged.example"
 
 
 def remove(w, *words):
@@ -129,6 +131,17 @@ def domains(w):
     w.has(eve, ["gone", "renamed"])
 
 
+def queued_mail(w):
+    sender, to = w.user("sender"), f"pat@{STAGED}"
+    w.ctl("domain", "add", STAGED)
+    w.ctl("domain", "old-server", STAGED, f"127.0.0.1:{w.remote.port}", "--tls", "none")
+    w.set("queue.routes", f"{STAGED} hold=yes")
+    send(Submit(w.node, sender), sender, [to], message("queued", sender, to))
+    remove(w, "domain", STAGED)
+    w.set("queue.routes", "")
+    wait_for(lambda: w.ctl("queue", "flush") and b"5.7.18" in b"".join(w.messages(sender)), 30, "there is no bounce", every=0.3)
+
+
 def upgrade(t):
     """Until the upgrade is finalized, a removal changes no alias, and the previous release can read an edited script."""
     cluster = upgrading.previous_cluster(t, nodes=1)
@@ -152,8 +165,8 @@ def upgrade(t):
 
 def run(t):
     w = World(t)
-    w.set("queue.hosts", "\n".join(f"{name} 127.0.0.1:{w.remote.port}" for name in (OLD, GONE, RENAMED)))
-    for part in reused_addresses, operators_scripts, domain_alias, domains:
+    w.set("queue.hosts", "\n".join(f"{name} 127.0.0.1:{w.remote.port}" for name in (OLD, GONE, RENAMED, STAGED)))
+    for part in reused_addresses, operators_scripts, domain_alias, domains, queued_mail:
         part(w)
         t.say(part.__name__)
     w.sent("")
