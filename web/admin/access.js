@@ -125,7 +125,7 @@ function tokensCard() {
       { title: "Expires", kind: "nowrap", cell: token => token.state === "expired" ? badge("Expired", "warning") : time(token.expires_ms) || muted("Never") },
       { title: "Actions", kind: "actions", cell: ({ name, kind, state }) => [
         can("token set") && kind === "personal" && state !== "ended" &&
-          button("For a program", () => handOver(name), { small: true, label: `Make ${name} a program's token` }),
+          button("For a program", () => handOver(name), { small: true, label: `For a program: ${name}` }),
         can("token remove") && button("Revoke", () => revoke(name), { small: true, label: `Revoke the token ${name}` }),
       ] },
     ], (await call("token list")).tokens, empty("No API tokens"));

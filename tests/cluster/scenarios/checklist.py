@@ -14,6 +14,7 @@ from support.dns import Dns, zone_line
 from support.forward import Forward
 from support.health import wait_problem
 from support.web import Page, origin
+from support.web_logins import enroll_in_page
 
 DOMAIN, ANN = "example.org", "ann@example.org"
 
@@ -56,6 +57,7 @@ def console_open(t, cluster, dns):
     for label, text in (("Email address", f"root@{DOMAIN}"), ("Password", PASSWORD), ("Repeat the password", PASSWORD)):
         page.fill(label, text)
     page.click("button", "Continue")
+    enroll_in_page(page)
     page.see("mailctl settings set clients.server NAME")
     check(not any(DOMAIN in name for name, _ in dns.asked), f"the page makes DNS lookups: {dns.asked}")
     page.audit("console-checklist")

@@ -12,10 +12,9 @@ from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 from support.mail import Imap, Smtp
 from support.png import png
 from support.smtp import send
-from support.totp import App
 from support.users import HASH
 from support.web import Balancer, Page, origin
-from support.web_logins import sign_in_with_code
+from support.web_logins import enroll_in_page, sign_in_with_code
 
 DOMAIN, OTHER, STAFF = "example.org", "neighbour.example", "staff.example"
 ROOT, EVE = f"root@{OTHER}", f"eve@{OTHER}"
@@ -95,12 +94,7 @@ def first_administrator(c):
     c.open(c.url + c.ask_ctl("console", "link")["path"])
     c.fill_all({"Email address": ROOT, "Password": PASSWORD, "Repeat the password": PASSWORD})
     c.button("Continue")
-    c.button("Set up")
-    c.find("image", "QR code for your authenticator app")
-    c.fill("Code from the app", App(c.run("document.querySelector('dialog a').href")).current())
-    c.button("Turn on")
-    c.button("Close")
-    c.button("Done")
+    enroll_in_page(c)
     c.find("link", "Settings")
 
 
@@ -288,7 +282,7 @@ def grant_access(c):
     check(len(c.secret()) > 30, "no token is shown")
     c.look("access")
     check([(t["name"], t["role"]) for t in c.ask_ctl("token", "list")["tokens"]] == [("dashboard", "auditor")], "the token is not stored")
-    c.button("Make dashboard a program's token")
+    c.button("For a program: dashboard")
     c.submit("Make it a program's", "A program")
     wait_for(lambda: c.ask_ctl("token", "list")["tokens"][0]["kind"] == "program", 30, "the token is still personal")
     c.button("Revoke the token dashboard")

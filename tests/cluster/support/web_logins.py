@@ -3,7 +3,7 @@ import os
 
 from support.api import PREFIX, Api
 from support.cluster import PASSWORD, TOP, check
-from support.totp import login_code
+from support.totp import App, login_code
 
 NEW = "a rather different passphrase"
 
@@ -27,6 +27,15 @@ def sign_in_with_code(page, node, user):
     page.click("button", "Sign in")
     page.fill("Verification code", code)
     page.click("button", "Verify")
+
+
+def enroll_in_page(page):
+    """On the page that demands a second factor."""
+    page.click("button", "Set up")
+    page.find("image", "QR code for your authenticator app")
+    page.fill("Code from the app", App(page.run("document.querySelector('dialog a').href")).current())
+    for button in "Turn on", "Close", "Done":
+        page.click("button", button)
 
 
 def expect(problem, status, code):
