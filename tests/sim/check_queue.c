@@ -1,5 +1,5 @@
 /* The queue as the log says it is: who holds what, what became of each recipient. Only quarantined items and the
- * delayed messages of locked users are held here, and none is released. Only delayed messages are canceled. */
+ * messages of locked users are held here, and none is released. Only delayed messages are canceled. */
 #include "store/quarantine.h"
 #include "store/safe_defaults.h"
 #include "store/submission.h"
@@ -36,6 +36,7 @@ struct leg {
     bool is_report;  /* a TLS report: it may fail silently */
     bool unreported; /* it has failed recipients that must stay, as no notice was stored */
 
+    uint64_t sender;                /* the user who has sent it, or 0 */
     uint64_t submitter, submission; /* of a delayed message; otherwise 0 */
     enum submission_undo undo;
     uint32_t removal_format; /* in which the submitter was removed; 0: it was not */
@@ -142,6 +143,7 @@ static void item_add(uint64_t item, const Merlion__Deliver *d, const Merlion__Re
             continue;
         }
         l->is_report = q->flags & QUEUE_REPORT;
+        l->sender = q->account;
         for (unsigned k = 0; k < l->n; k++)
             l->at[k].silent = q->account != 0 && q->legs[i]->recipients[k]->notify == QUEUE_NOTIFY_NEVER;
         if (!q->lease || q->lease->until_ms <= model.time_ms)
@@ -191,23 +193,39 @@ void model_waiting_deliver(const struct run *run)
     }
 }
 
+static bool is_due(const struct leg *l, const char *destination)
+{
+    return l->left > 0 && l->state == QUEUE_WAITING && l->due_ms <= model.time_ms &&
+           strcmp(l->destination, destination) == 0;
+}
+
 static unsigned due_count(const char *destination)
 {
     unsigned n = 0;
     for (unsigned i = 0; i < leg_n; i++)
-        n += legs[i].left > 0 && legs[i].state == QUEUE_WAITING && legs[i].due_ms <= model.time_ms &&
-             strcmp(legs[i].destination, destination) == 0;
+        n += is_due(&legs[i], destination);
     return n;
 }
 
-/* Each submitter has a destination of their own. */
-static void locked_hold(const char *destination)
+static bool is_of_locked_user(const struct leg *l)
 {
-    for (struct leg *l = legs; l < legs + leg_n && check_format() >= STORE_FORMAT_SAFE_DEFAULTS; l++)
-        if (l->left > 0 && l->state == QUEUE_WAITING && l->due_ms <= model.time_ms && l->submitter &&
-            strcmp(l->destination, destination) == 0 && model_account(l->submitter) &&
-            model_account(l->submitter)->locked)
+    const struct model_account *a = model_account(l->submitter ? l->submitter : l->sender);
+    return a && a->locked;
+}
+
+/* A locked user's message, which has one leg here, is held if its turn comes before the lease is full. */
+static void locked_hold(const Merlion__QueueWant *want)
+{
+    for (struct leg *l = legs; l < legs + leg_n && check_format() >= STORE_FORMAT_SAFE_DEFAULTS; l++) {
+        unsigned ahead = 0;
+        if (!is_due(l, want->destination) || !is_of_locked_user(l))
+            continue;
+        for (const struct leg *o = legs; o < legs + leg_n; o++)
+            ahead += is_due(o, want->destination) && !is_of_locked_user(o) &&
+                     (o->due_ms < l->due_ms || (o->due_ms == l->due_ms && o->item < l->item));
+        if (ahead < want->max)
             l->state = QUEUE_HELD;
+    }
 }
 
 void model_queue_lease(const struct run *run)
@@ -218,8 +236,7 @@ void model_queue_lease(const struct run *run)
     if (run->r->status != want)
         wrong("a lease is answered wrongly", 0, 0);
     for (size_t i = 0; want == 0 && i < q->n_wants; i++) {
-        if (q->wants[i]->max > 0)
-            locked_hold(q->wants[i]->destination);
+        locked_hold(q->wants[i]);
         unsigned due = due_count(q->wants[i]->destination);
         granted += due < q->wants[i]->max ? due : q->wants[i]->max;
     }
