@@ -199,10 +199,11 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
         if (!c->alias_add->keep)
             dormant_place_replaced(s, owner_alias(address), PLACE_TARGETS, SLICE_LITERAL(""));
         attributes_given_set(s, owner_alias(address), c->alias_add->attributes, c->alias_add->n_attributes);
-        if (reassigns)
+        if (reassigns) {
             removal_begin(s, address);
-        else
+        } else {
             removal_undo(s, address, buf_slice(&targets));
+        }
     }
     buf_close(&targets);
 }

@@ -606,8 +606,8 @@ static void entry_same(struct store_view *v, struct place p)
     if (h->former && h->former != e->account && e->account) {
         struct arena arena = {0};
         struct slice named = slice_str(text);
-        expect(!store_reference_follow(v, &arena, h->former_until_ms - 1, &named) || !slice_eq(named, slice_str(text)), v,
-               "old reference", text);
+        expect(!store_reference_follow(v, &arena, h->former_until_ms - 1, &named) || !slice_eq(named, slice_str(text)),
+               v, "old reference", text);
         arena_close(&arena);
     }
     expect((store_alias_find(v, slice_str(text), &targets) == 0) == (is_used(e) && !e->account), v, "kind", text);

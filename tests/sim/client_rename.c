@@ -32,6 +32,11 @@ static bool is_crowded(void)
     return plan.removal && sim_seed % 25 >= 15;
 }
 
+static bool follows_a_peer(void)
+{
+    return plan.removal && sim_seed % 25 >= 22;
+}
+
 static char *address_any(void)
 {
     return addresses[sim_below(is_crowded() ? RENAME_LOCALS + 1 : sizeof addresses / sizeof *addresses)];
@@ -93,7 +98,7 @@ static void alias_add(struct client *c)
     char *target = address_any();
     op.address = address_any();
     const bool is_former = strncmp(op.address, target, strlen("p0")) == 0; /* it might be its own target */
-    if (is_former && !plan.removal)
+    if (is_former && (!plan.removal || follows_a_peer()))
         return;
     if (is_former)
         target = sim_chance(500000) ? "p0@sim.test" : "p2@sim.test";
@@ -169,7 +174,7 @@ static void paired_remove(struct client *c)
         change.kind = sim_chance(500000) ? ADDRESS_DOMAIN_RENAMED : ADDRESS_DOMAIN_REPLACED;
         change.address = slice_str(sim_chance(700000) ? domains[1] : domain_any()); /* aliases lead there */
         change.new_address = slice_str(sim_chance(700000) ? domains[2] : domain_any());
-    } else if (change.address.p[1] == '0') {
+    } else if (sim_chance(100000)) {
         change.address = slice_from(change.address, strlen("p0@"));
     }
     address_change_write(&value, &change);
@@ -226,7 +231,7 @@ void client_rename(struct client *c)
         client_setting(c, RELAY_SETTING, RELAY_SENDERS);
     for (unsigned i = 0; is_crowded() && i < 4; i++)
         (i == 0 && sim_chance(300000) ? domain_add : i == 2 ? alias_remove : alias_add)(c);
-    if (plan.removal && sim_seed % 25 >= 22 && check_format() >= STORE_FORMAT_ADDRESS_CHANGE)
+    if (follows_a_peer() && check_format() >= STORE_FORMAT_ADDRESS_CHANGE)
         paired_remove(c);
     if (plan.removal && sim_seed % 25 >= 5 && sim_seed % 25 < 10)
         rename_and_return(c);
