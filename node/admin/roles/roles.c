@@ -83,7 +83,8 @@ static int changes_add(struct admin_call *c, struct sweep *s, const struct grant
         return err_set(e, ERR_QUOTA, "%d users already have a role, which is the limit", ROLES_MAX);
     Merlion__AttributeChange *change = role_change_propose(s->v, s->arena, s->set, a.id, g);
     if (!change)
-        return err_set(e, ERR_TOOBIG, "the user has too many ended API tokens: first run mailctl user credentials revoke");
+        return err_set(e, ERR_TOOBIG,
+                       "the user has too many ended API tokens: first run mailctl user credentials revoke");
     attribute_change_expect(s->arena, change, before);
     if (g)
         json_object_update_new(admin_result(c), row_make(a.address, g));

@@ -10,7 +10,8 @@ COMMAND = "MERLION_UPDATE=1 tests/cluster/run access-matrix"
 MARK = f"<!-- This table is generated. To rewrite it, run: {COMMAND} -->"
 # For each column, the credentials of each variant. A cell names the variants only if they differ.
 COLUMNS = {
-    "Password, in mail clients": {"local": {"password", "cached password"}, "directory": {"directory password", "cached directory password"}},
+    "Password, in mail clients": {"local": {"password", "cached password"},
+                                  "directory": {"directory password", "cached directory password"}},
     "App password": {"": {"app password"}},
     "OAuth token": {"": OAUTH - CONNECTIONS},
     "Web login": {"local": {"web login"}, "directory": {"directory web login"}, "single sign-on": {"sso web login"}},
