@@ -16,6 +16,8 @@
     command.field = &op;                                                                                               \
     command.op_case = MERLION__COMMAND__OP_##case_name
 
+#define LASTING_ALIAS "p1@sim.test" /* seldom replaced, so that a comparison sees what became of its target */
+
 static char *domains[RENAME_DOMAINS] = {"r0.test", "r1.test", "r2.test"};
 static char *addresses[RENAME_DOMAINS * RENAME_LOCALS] = {"p0@r0.test", "p1@r0.test", "p2@r0.test",
                                                           "p0@r1.test", "p1@r1.test", "p2@r1.test",
@@ -91,17 +93,11 @@ static void user_remove(struct client *c)
     client_propose(c, &command, NULL);
 }
 
-/* Only its target may send as it. Some are a former address that the directory sync passes on. As there, those form no circle. */
-static void alias_add(struct client *c)
+/* Only its target may send as it. */
+static void alias_set(struct client *c, char *address, char *target, bool is_former)
 {
     COMMAND(AliasAdd, alias_add, ALIAS_ADD);
-    char *target = address_any();
-    op.address = address_any();
-    const bool is_former = strncmp(op.address, target, strlen("p0")) == 0; /* it might be its own target */
-    if (is_former && (!plan.removal || follows_a_peer()))
-        return;
-    if (is_former)
-        target = sim_chance(500000) ? "p0@sim.test" : "p2@sim.test";
+    op.address = address;
     op.targets = &target;
     op.n_targets = 1;
     Merlion__Attribute send_as = attribute_make(ATTRIBUTE_LIST_SEND_AS, target);
@@ -110,6 +106,17 @@ static void alias_add(struct client *c)
     op.attributes = (Merlion__Attribute *[]){&send_as, is_former ? &former : &login};
     op.n_attributes = is_former || target[1] == '1' ? 2 : 1;
     client_propose(c, &command, NULL);
+}
+
+/* Some are a former address that the directory sync passes on. As there, those form no circle. */
+static void alias_add(struct client *c)
+{
+    char *target = address_any();
+    char *address = address_any();
+    if (strncmp(address, target, strlen("p0")) != 0) /* else it might be its own target */
+        alias_set(c, address, target, false);
+    else if (plan.removal && !follows_a_peer())
+        alias_set(c, address, sim_chance(500000) ? "p0@sim.test" : "p2@sim.test", true);
 }
 
 static void alias_remove(struct client *c)
@@ -126,8 +133,10 @@ static void user_rename(struct client *c)
     op.from = address_any();
     op.to = address_any();
     op.no_alias = sim_chance(500000);
-    op.aliases = addresses;
-    op.n_aliases = sizeof addresses / sizeof *addresses;
+    char *aliases[1 + (sizeof addresses / sizeof *addresses)] = {LASTING_ALIAS};
+    memcpy((void *)&aliases[1], (const void *)addresses, sizeof addresses);
+    op.aliases = aliases;
+    op.n_aliases = sizeof aliases / sizeof *aliases;
     op.catch_alls = domains;
     op.n_catch_alls = RENAME_DOMAINS;
     client_propose(c, &command, NULL);
@@ -170,13 +179,16 @@ static void paired_remove(struct client *c)
     struct arena arena = {0};
     struct buf value = {0};
     struct address_change change = {.kind = ADDRESS_REMOVED, .address = slice_str(address_any())};
-    if (sim_chance(500000)) {
-        change.kind = sim_chance(500000) ? ADDRESS_DOMAIN_RENAMED : ADDRESS_DOMAIN_REPLACED;
+    if (sim_chance(sim_seed % 25 == 24 ? 50000 : 500000)) {
+        /* The sweep of a replaced name would repair what the rename has missed, so some seeds have none. */
+        change.kind = sim_seed % 25 == 23 || sim_chance(500000) ? ADDRESS_DOMAIN_RENAMED : ADDRESS_DOMAIN_REPLACED;
         change.address = slice_str(sim_chance(700000) ? domains[1] : domain_any()); /* aliases lead there */
         change.new_address = slice_str(sim_chance(700000) ? domains[2] : domain_any());
     } else if (sim_chance(100000)) {
         change.address = slice_from(change.address, strlen("p0@"));
     }
+    if (sim_chance(100000))
+        alias_set(c, LASTING_ALIAS, "p0@r1.test", false);
     address_change_write(&value, &change);
     attributes_command_add(&arena, attributes_command(&arena, &command), owner_cluster(),
                            SLICE_LITERAL(ADDRESS_CHANGE_APPLY), buf_slice(&value));

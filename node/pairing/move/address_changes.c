@@ -275,7 +275,7 @@ static bool is_callers(const struct follow *f, struct store_view *v, struct slic
     return route.place == PAIR_UNKNOWN || route.cluster == f->request->cluster;
 }
 
-/* A sweep that is still running would undo a return or a rename, so these wait for it. They also wait for a domain's
+/* A sweep that is still running would undo a return or a rename, so these wait for it. All changes wait for a domain's
  * rename, because references may still have its old name. */
 static int spelling_follow(struct follow *f)
 {
@@ -291,9 +291,10 @@ static int spelling_follow(struct follow *f)
         is_callers(f, v, c->address) && (!(is_rename || is_domain) || is_callers(f, v, c->new_address));
     if (store_view_format(v) < (is_domain ? STORE_FORMAT_DOMAIN_CHANGE : STORE_FORMAT_ADDRESS_CHANGE))
         rc = err_set(&r->why, ERR_VERSION, "the other cluster's upgrade is not finalized");
-    else if ((is_rename || c->kind == ADDRESS_RETURNED) &&
-             (store_removal_pending(v, is_rename ? c->new_address : c->address) ||
-              (store_domain_rename_get(v, &running) && slice_eq(running.to, address_domain(c->address)))))
+    else if (((is_rename || c->kind == ADDRESS_RETURNED) &&
+              store_removal_pending(v, is_rename ? c->new_address : c->address)) ||
+             (store_domain_rename_get(v, &running) &&
+              slice_eq(running.to, is_domain_name(c->address) ? c->address : address_domain(c->address))))
         rc = ERR_BUSY;
     const bool lacks_route = is_domain && pair_route_find(v, c->new_address).place == PAIR_UNKNOWN;
     store_view_close(&v);
