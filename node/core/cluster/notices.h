@@ -14,5 +14,4 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
 /* Messages in the quarantine. In a long queue it is a lower bound, and the first one may take several calls to find. */
 unsigned notices_quarantined(struct store *store);
 
-
 #endif

@@ -4,10 +4,14 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from support.cluster import PASSWORD, Node, check
+from support.cluster import PASSWORD, Node, check, wait_for
 from support.logins import imap_login
-from support.mailctl import ask, fails
+from support.mailctl import ask, fails, queue
+from support.sink import Behaviour, Sink
+from support.smtp import send
+from support.submit import Submit
 from support.totp import enrolled
+from support.upgrading import affected, finalize, previous_cluster, upgrade
 
 DOMAIN, NEW, THIEF = "example.org", "a password that came later", "thief@far.example"
 ANN, BOB, CY, DEE, EVE = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "cy", "dee", "eve"))
@@ -113,6 +117,28 @@ def imports(node: Node, folder: str) -> None:
     fails(node, 'line 2: the value "WAAR"', "user", "import", path)
 
 
+def across_upgrade(t: Any) -> None:
+    """Locks add up at once. The strictest one holds queued mail from format 8 on, and finalize names its user."""
+    cluster = previous_cluster(t, nodes=1)
+    node = cluster.nodes[0]
+    node.ctl("domain", "add", DOMAIN)
+    node.ctl("user", "add", ANN, "--password-stdin", text=PASSWORD + "\n")
+    sink = Sink("far.example", behaviour=Behaviour(rcpt="451 4.7.1 later"))
+    t.cleanups.append(sink.end)
+    node.ctl("settings", "set", "queue.routes", f"* host=[127.0.0.1]:{sink.port} tls=none")
+    send(Submit(node, ANN), ANN, [THIEF], f"From: {ANN}\r\n\r\ntext\r\n".encode())
+    node.ctl("user", "lock", ANN, "--refuse-mail")
+    upgrade(cluster)
+    check(ask(node, "user", "lock", ANN, "--only-sending")["kept_state"] == "locked", "a lock is replaced in format 7")
+    check(affected(node).get("queued-mail-held") == [ANN], affected(node))
+    finalize(cluster)
+
+    def is_held() -> bool:
+        node.ctl("queue", "flush")
+        return [row["state"] for row in queue(node)] == ["held"]
+    wait_for(is_held, 60, lambda: queue(node), every=0.5)
+
+
 def run(t: Any) -> None:
     cluster = t.cluster(nodes=1)
     node = cluster.nodes[0]
@@ -123,3 +149,4 @@ def run(t: Any) -> None:
     revocations(node, t.folder("backup"))
     imports(node, t.folder("import"))
     cluster.verify()
+    across_upgrade(t)

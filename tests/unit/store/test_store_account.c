@@ -1,3 +1,4 @@
+#include "store/safe_defaults.h"
 #include "tests/unit/store/support_state.h"
 
 #include "store/domain_place.h"
@@ -587,16 +588,50 @@ static void test_members(void **state)
     fx_close(&f);
 }
 
+/* Without has_locked, a lock replaces only a weaker one, and only from format 8 on. */
+static void test_added_lock(void **)
+{
+    struct fx f;
+    Merlion__UserSet add = MERLION__USER_SET__INIT;
+    fx_open(&f);
+    assert_int_equal(fx_domain(&f, "x.org", nullptr), 0);
+    assert_int_equal(fx_user(&f, "u@x.org", 0), 1);
+    add.address = text("u@x.org");
+    add.locked = add.keep_mail = true;
+    COMMAND(c, user_set, USER_SET, add);
+    for (int step = 0; step < 3; step++) {
+        struct store_view *v;
+        struct store_account a;
+        if (step == 1)
+            fx_format(&f, STORE_FORMAT_SAFE_DEFAULTS);
+        add.keep_login = step == 2;
+        assert_int_equal(fx_run(&f, &c), 0);
+        assert_int_equal(store_view_open(f.s, &v), 0);
+        assert_int_equal(store_account_get(v, 1, &a), 0);
+        assert_int_equal(a.state, step == 0 ? ACCOUNT_ACTIVE : ACCOUNT_NO_LOGIN);
+        store_view_close(&v);
+    }
+    fx_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_users),         cmocka_unit_test(test_barred),
-        cmocka_unit_test(test_no_sending),    cmocka_unit_test(test_addresses),
-        cmocka_unit_test(test_user_remove),   cmocka_unit_test(test_user_in_batch),
-        cmocka_unit_test(test_domains),       cmocka_unit_test(test_alias),
-        cmocka_unit_test(test_alias_each),    cmocka_unit_test(test_alias_targets),
-        cmocka_unit_test(test_alias_full),    cmocka_unit_test(test_settings),
-        cmocka_unit_test(test_members),       cmocka_unit_test(test_member_admission),
+        cmocka_unit_test(test_added_lock),
+        cmocka_unit_test(test_users),
+        cmocka_unit_test(test_barred),
+        cmocka_unit_test(test_no_sending),
+        cmocka_unit_test(test_addresses),
+        cmocka_unit_test(test_user_remove),
+        cmocka_unit_test(test_user_in_batch),
+        cmocka_unit_test(test_domains),
+        cmocka_unit_test(test_alias),
+        cmocka_unit_test(test_alias_each),
+        cmocka_unit_test(test_alias_targets),
+        cmocka_unit_test(test_alias_full),
+        cmocka_unit_test(test_settings),
+        cmocka_unit_test(test_members),
+        cmocka_unit_test(test_member_admission),
         cmocka_unit_test(test_settings_each),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
