@@ -329,16 +329,8 @@ static uint64_t changed_index_of(struct store_view *v)
     return index;
 }
 
-static bool revocations_refuse(void *, struct slice, struct slice)
-{
-    sim_fail(&sim_counts.other, "host %u: a revocation list before its format", sim_host_index(sim_host_now()));
-    return false;
-}
-
 void check_sieve_same(struct store_view *v)
 {
-    if (check_format() < STORE_FORMAT_SAFE_DEFAULTS)
-        store_setting_each(v, SLICE_LITERAL("revocations/"), revocations_refuse, nullptr);
     if (changed_index_of(v) != changed_index)
         sim_fail(&sim_counts.other, "host %u: the index of the last script change differs from the log",
                  sim_host_index(sim_host_now()));

@@ -1,4 +1,5 @@
 /* A replica against the model. The view stands at the model's frontier. */
+#include "store/safe_defaults.h"
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
@@ -282,6 +283,12 @@ static void mailbox_whole(struct store_view *v, struct model_mailbox *m)
     uid_set_close(&uids);
 }
 
+static bool revocations_refuse(void *, struct slice, struct slice)
+{
+    sim_fail(&sim_counts.other, "host %u: a revocation list before its format", sim_host_index(sim_host_now()));
+    return false;
+}
+
 void check_whole(struct store_view *v)
 {
     unsigned have = 0, want = 0;
@@ -308,6 +315,8 @@ void check_whole(struct store_view *v)
     if (plan.removal)
         check_leavers_canceled(v);
     contents_same(v);
+    if (check_format() < STORE_FORMAT_SAFE_DEFAULTS)
+        store_setting_each(v, SLICE_LITERAL("revocations/"), revocations_refuse, nullptr);
     check_queue_same(v);
     if (plan.sieve)
         check_sieve_same(v);

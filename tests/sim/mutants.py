@@ -42,7 +42,7 @@ MUTANTS = {
     "meeting-record-before-finalize": [("store/apply/dav_check.c", "format >= STORE_FORMAT_MEETINGS", "format >= STORE_FORMAT_DAV")],
     "lock-not-added": [("store/apply/op_account.c", "!u->has_locked && !adds", "!u->has_locked")],
     "locked-user-mail-not-held": [("store/apply/op_queue_lease.c", " && s->st.format < STORE_FORMAT_SAFE_DEFAULTS", "")],
-    "revocations-before-finalize": [("store/apply/revocations.c", "s->st.format < STORE_FORMAT_SAFE_DEFAULTS || ", "")],
+    "revocations-before-finalize": [("store/apply/revocations.c", "(s->st.format < STORE_FORMAT_SAFE_DEFAULTS)", "(false)")],
     "directory-misses-lock": [("store/apply/op_account.c", "state = state;\n    user_change_log(s, a);", "state = state;")],
     "rollback-loses-earlier-commands": [("store/apply/apply.c", "in.in.n > 0 && !s->failed", "in.in.n > 0 && s->failed")],
     "probe-inbox-grows": [("store/apply/probe.c", "    batch_messages_expunge(s, inbox, &list, false);\n", "")],
