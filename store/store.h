@@ -294,7 +294,7 @@ void store_account_each(struct store_view *v, struct slice domain, struct slice 
                         bool (*each)(void *arg, const struct store_account *a), void *arg);
 
 /* Recipient resolution: aliases (of aliases, at any depth; circles are cut), subaddress (user+detail), catch-all, postmaster@
- * any domain of ours and bare postmaster (settings "postmaster", else the first account of the domain that exists). */
+ * any domain of ours and bare postmaster (the setting "postmaster", or else an administrator). */
 enum resolve {
     RESOLVE_LOCAL,
     RESOLVE_UNKNOWN,
