@@ -159,7 +159,7 @@ static struct account *account_named(struct store *s, const char *given, Merlion
 }
 
 /* A new password is a reset, which also ends the app passwords: whoever had the old password may have made them. The exceptions are a
- * new hash of the same password (password_was), and a change by a user who keeps their devices (keep_login without has_locked). */
+ * new hash of the same password (password_was), and a change by a user who keeps their devices. */
 static void password_set(struct store *s, struct account *a, const Merlion__UserSet *u)
 {
     if (!u->password[0])
@@ -167,8 +167,7 @@ static void password_set(struct store *s, struct account *a, const Merlion__User
     revocation_of_password(s, a, slice_str(u->password), u->password_was[0]);
     a->r.password = arena_copy(&s->batch_arena, slice_str(u->password));
     a->barred = a->barred || !u->password_was[0];
-    bool keeps_devices = u->keep_login && !u->has_locked;
-    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && !u->password_was[0] && !keeps_devices) {
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && !u->password_was[0] && !u->keep_app_passwords) {
         revocation_of_attribute(s, owner_account(a->id), SLICE_LITERAL("app-passwords"), SLICE_LITERAL(""));
         batch_attribute_set(s, owner_account(a->id), SLICE_LITERAL("app-passwords"), SLICE_LITERAL(""));
     }

@@ -96,7 +96,7 @@ static void owner_remove(const struct run *run, const char *name)
 static void password_set(const struct run *run)
 {
     const Merlion__UserSet *u = run->c->user_set;
-    bool is_reset = u->password[0] && !u->password_was[0] && !u->keep_login;
+    bool is_reset = u->password[0] && !u->password_was[0] && !u->keep_app_passwords;
     if (is_reset && run->r->status == 0 && check_format() >= STORE_FORMAT_SAFE_DEFAULTS)
         owners[FIRST_ACCOUNT + (model_account(run->r->id) - model.accounts)].values[APP_PASSWORDS] = 0;
 }

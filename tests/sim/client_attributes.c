@@ -134,7 +134,7 @@ static void password_set(struct client *c)
     op.address = address;
     op.password = "none";
     op.password_was = kind == 1 ? "none" : "";
-    op.keep_login = kind == 2;
+    op.keep_app_passwords = kind == 2;
     command.op_case = MERLION__COMMAND__OP_USER_SET;
     command.user_set = &op;
     client_propose(c, &command, NULL);

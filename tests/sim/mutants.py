@@ -326,8 +326,8 @@ MUTANTS = {
     "attributes-of-alias-inherited": [("store/apply/op_alias.c", "    attributes_drop(s, owner_alias(address));\n", "")],
     "attributes-of-domain-inherited": [("store/apply/op_domain.c", "        attributes_drop(s, owner_domain(name));\n", "")],
     "attributes-not-purged": [("store/apply/chore.c", " && prefix_drop(s, TABLE_ATTRIBUTE, part, &left)", "")],
-    "reset-keeps-app-passwords": [("store/apply/op_account.c", "u->keep_login && !u->has_locked;", "!u->has_locked;")],
-    "rehash-ends-app-passwords": [("store/apply/op_account.c", "!u->password_was[0] && !keeps_devices", "!keeps_devices")],
+    "reset-keeps-app-passwords": [("store/apply/op_account.c", "&& !u->keep_app_passwords", "&& u->keep_app_passwords")],
+    "rehash-ends-app-passwords": [("store/apply/op_account.c", "!u->password_was[0] && !u->keep_app_passwords", "!u->keep_app_passwords")],
     "reset-before-finalize": [("store/apply/op_account.c", "STORE_FORMAT_SAFE_DEFAULTS && !u->password_was", "STORE_FORMAT_FIRST && !u->password_was")],
     # Format 5: Command.term (plan.fence).
     "deposed-leader-writes": [("store/apply/apply.c", "c->term != s->term", "c->term > s->term")],

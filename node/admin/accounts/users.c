@@ -227,8 +227,8 @@ static void user_passwd_now(struct admin_call *c)
     COMMAND(UserSet, user_set, USER_SET);
     op.address = arg(c, "address");
     op.password = c->password;
-    op.keep_login = admin_arg_bool(&c->request, "keep_devices");
-    if (!op.keep_login)
+    op.keep_app_passwords = admin_arg_bool(&c->request, "keep_devices");
+    if (!op.keep_app_passwords)
         revoked_app_passwords_find(c);
     c->after = user_credentials_report;
     c->finish = admin_confirm_on_all;

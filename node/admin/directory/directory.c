@@ -274,7 +274,7 @@ admin_command *directory_password_end(struct arena *arena, const struct store_ac
     op->address = arena_str(arena, a->address);
     op->password = arena_alloc(arena, PASSWORD_HASH_MAX);
     password_hash_unknown(op->password);
-    op->keep_login = true; /* the app passwords stay */
+    op->keep_app_passwords = true;
     return command;
 }
 

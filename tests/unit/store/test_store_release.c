@@ -19,7 +19,7 @@
 #include <stdlib.h>
 
 static const char *const files[] = {"format-1.txt", "format-2.txt", "format-3.txt", "format-4.txt",
-                                    "format-5.txt", "format-6.txt", "format-7.txt"};
+                                    "format-5.txt", "format-6.txt", "format-7.txt", "format-8.txt"};
 enum { FILES = sizeof files / sizeof *files };
 
 /* ---- a log in which every command takes effect, and most are refused ---- */

@@ -156,7 +156,7 @@ static enum sync_step adopt_step(struct step *s, size_t step)
         return SYNC_STEP_NONE;
     Merlion__UserSet *op = user_set(s);
     op->password = text(s->plan->password);
-    op->keep_login = true; /* the app passwords stay */
+    op->keep_app_passwords = true;
     return SYNC_STEP_COMMAND;
 }
 
