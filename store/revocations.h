@@ -37,6 +37,11 @@ static inline bool account_state_is_stricter(enum account_state a, enum account_
 
 /* ---- digests, which are never 0 ---- */
 
+/* Stands in the list of an address for a grant that its user still had at their removal. Only that address's next owner is denied it. */
+static inline uint64_t grant_digest_left(uint64_t digest)
+{
+    return digest ^ 2;
+}
 /* kind: "password", "script", "role", or the name of an attribute. */
 uint64_t grant_digest(const char *kind, struct slice value);
 /* For what is given to an address, in any case. kind: "forward", "share", "acl", or "dav"; detail: what tells two of them apart. */
@@ -53,7 +58,8 @@ uint64_t attribute_grant_next(struct slice name, struct slice value, size_t *off
 
 /* The list of the account with that address, which may be hidden; otherwise that of the name. Valid until the view closes. */
 struct revocations store_revocations(struct store_view *v, struct slice owner);
-/* It also consults what earlier accounts with that address have left, because `mailctl apply` creates a user as a new account. */
+/* It also consults what earlier accounts with that address have left, because `mailctl apply` creates a user as a new account.
+ * For an account that has taken over the address, all that they had counts as revoked. */
 bool store_is_revoked(struct store_view *v, struct slice owner, uint64_t digest);
 /* Whether a removed user's password was changed after it had this hash. A new hash of the same password is no change. */
 bool revocations_have_password(const struct revocations *list, struct slice hash);

@@ -449,17 +449,33 @@ static bool targets_join(struct store *s, const Merlion__ForwardSet *p, struct s
     return true;
 }
 
-/* Call it before the forward of `d` gets these targets. */
-static void forward_revoke(struct store *s, const struct directory *d, struct slice targets)
+static struct slice forward_targets(struct store *s, const struct directory *d)
 {
     struct key k;
     struct slice v;
-    struct store_forward old = {};
-    const struct attribute_owner owner = owner_account(d->sieve.owner.account);
+    struct store_forward f = {};
     if (d->sieve.forward && batch_get(s, TABLE_SCRIPT, key_u64(&k, d->sieve.forward), &v))
-        (void)record_forward_read(arena_copy(&s->command_arena, v), &old);
-    while (old.targets.n > 0)
-        revocation_record(s, owner, grant_digest_to("forward", split_next(&old.targets, 0), 0), 0);
+        (void)record_forward_read(arena_copy(&s->command_arena, v), &f);
+    return f.targets;
+}
+
+void scripts_grants(struct store *s, uint64_t account, struct buf *digests)
+{
+    struct directory d;
+    directory_load(s, (struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = account}, &d);
+    const uint64_t script = sending_script(s, &d);
+    if (script)
+        buf_put_u64(digests, script);
+    for (struct slice targets = forward_targets(s, &d); targets.n > 0;)
+        buf_put_u64(digests, grant_digest_to("forward", split_next(&targets, 0), 0));
+}
+
+/* Call it before the forward of `d` gets these targets. */
+static void forward_revoke(struct store *s, const struct directory *d, struct slice targets)
+{
+    const struct attribute_owner owner = owner_account(d->sieve.owner.account);
+    for (struct slice old = forward_targets(s, d); old.n > 0;)
+        revocation_record(s, owner, grant_digest_to("forward", split_next(&old, 0), 0), 0);
     while (targets.n > 0)
         revocation_record(s, owner, 0, grant_digest_to("forward", split_next(&targets, 0), 0));
 }

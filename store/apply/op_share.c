@@ -186,6 +186,22 @@ static void shares_revoke(struct store *s, const Merlion__Share *sh, uint64_t ac
     }
 }
 
+void shares_grants(struct store *s, uint64_t account, struct buf *digests)
+{
+    struct key k;
+    struct slice key, v;
+    struct share_record share;
+    for (uint64_t member = 0, n = 0;
+         n < REVOCATIONS_MAX / 2 && batch_seek(s, TABLE_SHARE, key_pair(&k, account, member + 1), &key, &v) &&
+         get_be64(key.p) == account;
+         n++) {
+        member = get_be64(key.p + 8);
+        const struct account *m = batch_account(s, member);
+        if (m && share_get(s, account, member, &share) && share.rights)
+            buf_put_u64(digests, grant_digest_of_share(m->r.address, share.rights, share.send_as));
+    }
+}
+
 void op_share(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__Share *sh = c->share;

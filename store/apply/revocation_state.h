@@ -14,4 +14,8 @@ void revocation_of_attribute(struct store *s, struct attribute_owner owner, stru
 void revocation_of_password(struct store *s, const struct account *a, struct slice hash, bool is_rehash);
 void revocation_of_user(struct store *s, const struct account *a);
 
+/* These append the digests of what the account has granted, and write nothing. op_share.c, op_script.c */
+void shares_grants(struct store *s, uint64_t account, struct buf *digests);
+void scripts_grants(struct store *s, uint64_t account, struct buf *digests);
+
 #endif

@@ -46,7 +46,8 @@ static void list_edit(struct store *s, struct slice name, struct slice ended, st
     for (size_t i = 0; i < 2; i++)
         for (struct reader in = {.in = parts[i]}; in.in.n >= sizeof(uint64_t);) {
             const uint64_t digest = read_u64(&in);
-            if (digest && !revocations_have(&taking, digest) && (i == 1 || !revocations_have(&adding, digest)))
+            if (digest && !revocations_have(&taking, digest) && !revocations_have(&taking, grant_digest_left(digest)) &&
+                (i == 1 || !revocations_have(&adding, digest)))
                 buf_put_u64(&after, digest);
         }
     if (!slice_eq(list.digests, buf_slice(&after))) {
@@ -95,6 +96,14 @@ static bool is_watched(struct slice name)
     return false;
 }
 
+static void attribute_grants(struct slice name, struct slice value, struct buf *digests)
+{
+    struct slice entry;
+    size_t offset = 0;
+    for (uint64_t d; (d = attribute_grant_next(name, value, &offset, &entry));)
+        buf_put_u64(digests, d);
+}
+
 void revocation_of_attribute(struct store *s, struct attribute_owner owner, struct slice name, struct slice value)
 {
     uint8_t id[sizeof(uint64_t)];
@@ -105,13 +114,8 @@ void revocation_of_attribute(struct store *s, struct attribute_owner owner, stru
     if (!is_role && !is_watched(name))
         return;
     (void)batch_attribute_get(s, owner, name, &values[0]);
-    for (size_t i = 0; i < 2; i++) {
-        struct slice entry;
-        size_t offset = 0;
-        for (uint64_t d;
-             (d = attribute_grant_next(is_role ? SLICE_LITERAL("role") : name, values[i], &offset, &entry));)
-            buf_put_u64(&digests[i], d);
-    }
+    for (size_t i = 0; i < 2; i++)
+        attribute_grants(is_role ? SLICE_LITERAL("role") : name, values[i], &digests[i]);
     owner_edit(s, is_role ? owner_account(get_be64(id)) : owner, buf_slice(&digests[0]), buf_slice(&digests[1]));
     buf_close(&digests[0]);
     buf_close(&digests[1]);
@@ -128,12 +132,32 @@ void revocation_of_password(struct store *s, const struct account *a, struct sli
         revocation_record(s, owner_account(a->id), old ^ new, 0);
 }
 
+static void grants_leave(struct store *s, const struct account *a)
+{
+    char key[ROLE_KEY_SIZE];
+    struct slice value;
+    struct buf grants = {};
+    shares_grants(s, a->id, &grants);
+    scripts_grants(s, a->id, &grants);
+    if (batch_attribute_get(s, owner_cluster(), role_key(a->id, key), &value))
+        attribute_grants(SLICE_LITERAL("role"), value, &grants);
+    if (batch_attribute_get(s, owner_account(a->id), SLICE_LITERAL("app-passwords"), &value))
+        attribute_grants(SLICE_LITERAL("app-passwords"), value, &grants);
+    struct buf left = {};
+    for (struct reader in = {.in = buf_slice(&grants)}; in.in.n > 0;)
+        buf_put_u64(&left, grant_digest_left(read_u64(&in)));
+    list_edit(s, a->r.address, buf_slice(&left), SLICE_LITERAL(""));
+    buf_close(&left);
+    buf_close(&grants);
+}
+
 void revocation_of_user(struct store *s, const struct account *a)
 {
     struct buf kept = {};
     struct slice value;
     if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS || account_hidden(s, a->id))
         return;
+    grants_leave(s, a);
     const struct slice identity = identity_of(s, a);
     const uint64_t password = grant_digest("password", a->r.password);
     /* The password of an earlier removal has not returned with the user, unless it is this one. */

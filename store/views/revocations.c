@@ -24,5 +24,8 @@ bool store_is_revoked(struct store_view *v, struct slice owner, uint64_t digest)
 {
     const struct revocations own = store_revocations(v, owner);
     const struct revocations earlier = list_get(v, owner);
-    return revocations_have(&own, digest) || revocations_have(&earlier, digest);
+    struct store_account a;
+    const bool is_next_owner = !own.password && store_account_find(v, owner, &a) == 0;
+    return revocations_have(&own, digest) || revocations_have(&earlier, digest) ||
+           (is_next_owner && revocations_have(&earlier, grant_digest_left(digest)));
 }
