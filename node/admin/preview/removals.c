@@ -9,6 +9,10 @@
 #include "store/address.h"
 #include "store/dav.h"
 #include "store/domains.h"
+#include "base/json.h"
+#include "node/identity/references/referrers.h"
+#include "store/domains.h"
+#include "store/safe_defaults.h"
 
 #define USERS "user", "users"
 
@@ -71,9 +75,20 @@ ADMIN_PREVIEW(rename, rename_count)
 static void domain_count(struct preview *p)
 {
     static const struct effect e = {"domain-removed", "Inbound mail is rejected", "domain", "domains"};
+    static const struct effect unlinked = {"domain-targets-removed",
+                                           "Aliases, forwards and settings lose their targets in the domain",
+                                           "reference", "references"};
     struct admin_scope scope;
-    if (preview_scope(p, "name", &scope) && scope.owner.kind == OWNER_DOMAIN)
-        preview_add(p, &e, scope.owner.name, 0, 0);
+    if (!preview_scope(p, "name", &scope) || scope.owner.kind != OWNER_DOMAIN)
+        return;
+    preview_add(p, &e, scope.owner.name, 0, 0);
+    if (store_view_format(p->view) < STORE_FORMAT_SAFE_DEFAULTS || store_domain_is_alias(p->view, scope.owner.name))
+        return;
+    json_t *found = referrers_of_domain(p->view, p->principal, scope.owner.name);
+    for (size_t i = 0; i < json_array_size(found); i++)
+        if (json_get_slice(json_array_get(found, i), "targets").n > 0)
+            preview_add(p, &unlinked, json_get_slice(json_array_get(found, i), "name"), 0, 0);
+    json_decref(found);
 }
 ADMIN_PREVIEW(domain_removal, domain_count)
 

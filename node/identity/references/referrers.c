@@ -9,14 +9,16 @@
 #include "store/subaddress.h"
 
 #include <ctype.h>
+#include <stdio.h>
 
-enum { NOTES_MAX = 20, NESTING_MAX = 10 };
+enum { NOTES_MAX = 20, NESTING_MAX = 10, TARGETS_BYTES_MAX = 1000 };
 
 struct search {
     struct store_view *view;
     const struct principal *p; /* NULL: the whole cluster */
     json_t *found;
-    json_t *addresses; /* as a set: the address, and the aliases that were found */
+    json_t *addresses;   /* as a set: the address, and the aliases that were found */
+    struct slice domain; /* "@domain" if the search is for all its addresses */
 };
 
 /* The set has the spelling in the primary domain. */
@@ -64,6 +66,22 @@ static bool any_leads_there(const struct search *s, const struct place_value *va
     return false;
 }
 
+/* The value's entries in the domain, separated by commas. */
+static json_t *targets_text(const struct search *s, const struct place_value *value)
+{
+    struct buf text = {};
+    for (struct slice rest = value->text; rest.n > 0 && buf_len(&text) < TARGETS_BYTES_MAX;) {
+        const struct slice entry = place_entry_next(value->place->syntax, &rest, nullptr);
+        if (slice_ieq(slice_from(entry, slice_find(entry, '@')), s->domain))
+            buf_printf(&text, "%s%.*s", buf_len(&text) ? ", " : "", (int)entry.n, (const char *)entry.p);
+    }
+    if (buf_len(&text) >= TARGETS_BYTES_MAX)
+        buf_append_str(&text, ", ...");
+    json_t *targets = admin_text(buf_slice(&text));
+    buf_close(&text);
+    return targets;
+}
+
 static bool value_check(void *arg, const struct place_value *value)
 {
     struct search *s = arg;
@@ -77,6 +95,8 @@ static bool value_check(void *arg, const struct place_value *value)
     json_t *referrer = json_pack("{s:s, s:o}", "kind", value->place->kind, "name", admin_text(value->owner));
     if (value->account)
         json_object_set_new(referrer, "id", json_integer((json_int_t)value->account));
+    if (s->domain.n > 0)
+        json_object_set_new(referrer, "targets", targets_text(s, value));
     json_array_append_new(s->found, referrer);
     return true;
 }
@@ -115,18 +135,34 @@ static void both_search(struct search *s)
     mail_search(s);
 }
 
+static json_t *view_find(struct store_view *v, const struct principal *p, const char *address,
+                         void (*search)(struct search *s))
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    struct search s = {.view = v, .p = p, .found = json_array(), .addresses = json_object()};
+    s.domain = slice_str(address[0] == '@' ? address : "");
+    address_add(&s, admin_lower(address, lower));
+    search(&s);
+    json_decref(s.addresses);
+    return s.found;
+}
+
 static json_t *find(struct store *store, const struct principal *p, const char *address,
                     void (*search)(struct search *s))
 {
-    char lower[ADMIN_ADDRESS_MAX];
-    struct search s = {.p = p, .found = json_array(), .addresses = json_object()};
-    if (store_view_open(store, &s.view) == 0) {
-        address_add(&s, admin_lower(address, lower));
-        search(&s);
-        store_view_close(&s.view);
-    }
-    json_decref(s.addresses);
-    return s.found;
+    struct store_view *v;
+    if (store_view_open(store, &v) != 0)
+        return json_array();
+    json_t *found = view_find(v, p, address, search);
+    store_view_close(&v);
+    return found;
+}
+
+json_t *referrers_of_domain(struct store_view *v, const struct principal *p, struct slice domain)
+{
+    char pattern[ADMIN_ADDRESS_MAX];
+    (void)snprintf(pattern, sizeof pattern, "@%.*s", (int)domain.n, (const char *)domain.p);
+    return view_find(v, p, pattern, mail_search);
 }
 
 json_t *referrers_find(struct store *store, const struct principal *p, const char *address)
@@ -193,8 +229,10 @@ json_t *referrers_notes(const json_t *referrers, const char *predicate)
     for (size_t i = 0; i < n && i < NOTES_MAX; i++) {
         const json_t *r = json_array_get(referrers, i);
         const char *kind = json_get_string(r, "kind");
+        const char *targets = json_get_slice(r, "targets").n > 0 ? json_get_string(r, "targets") : nullptr;
         json_array_append_new(notes,
-                              json_sprintf("The %s %s %s.", subject_of(kind), json_get_string(r, "name"), predicate));
+                              json_sprintf("The %s %s %s%s%s%s.", subject_of(kind), json_get_string(r, "name"),
+                                           predicate, targets ? " (" : "", targets ? targets : "", targets ? ")" : ""));
     }
     if (n > NOTES_MAX)
         json_array_append_new(

@@ -14,6 +14,8 @@ enum { REFERRERS_MAX = 1000 };
  * or with a +detail. "@domain" stands for all addresses in that domain. Reads all aliases, once for each level of nesting.
  * For a confined principal it reads and returns only what is in its domains. */
 json_t *referrers_find(struct store *s, const struct principal *p, const char *address);
+/* The same for "@domain", in an open view. Such a search gives each referrer its "targets" in the domain, as text. */
+json_t *referrers_of_domain(struct store_view *v, const struct principal *p, struct slice domain);
 /* The same for all domains, and also the aliases whose --senders or --send-as name the address. An alias may appear twice. */
 json_t *referrers_find_with_lists(struct store *s, const char *address);
 /* The lists whose --senders or --send-as name the address, with the kinds "list-sender" and "list-send-as". */

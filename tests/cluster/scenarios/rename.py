@@ -253,8 +253,10 @@ def domain_rename(w):
     refused(w, 5, "another domain", "domain", "rename", ALIAS, OTHER)
     w.ctl("domain", "add", "empty.example", "--catch-all", f"u1@{ALIAS}")
     w.ctl("alias", "add", f"left@{OTHER}", "someone@empty.example")
+    said = w.ctl("domain", "remove", "empty.example", "--preview").stdout
+    check(f"1 reference (left@{OTHER})" in said, said)
     said = w.ctl("domain", "remove", "empty.example", "--yes").stdout
-    check(f"alias left@{OTHER} no longer points into this domain" in said, said)
+    check(f"alias left@{OTHER} no longer points into this domain (someone@empty.example)" in said, said)
     w.cluster.verify()
 
 
