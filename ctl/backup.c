@@ -62,7 +62,8 @@ static int key_save(const struct options *o, const char *path, bool is_trial, st
     const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return err_set(e, errno == EEXIST ? ERR_EXISTS : ERR_IO,
-                       "%s: %s. Give --key-to a new file, or omit it if the keys are saved", path, strerror(errno));
+                       "%s: %s. Give --key-to a new file, or omit it if the keys are saved%s", path, strerror(errno),
+                       json_get_string(o->args, "folder") ? " (--encrypt then encrypts an unencrypted directory)" : "");
     int rc = 0;
     if (is_inside(path, json_get_string(o->args, "folder")))
         rc = err_set(e, ERR_INVALID, "%s: the keys must not be stored inside the backup that they protect", path);

@@ -97,7 +97,7 @@ static enum csv_provider_part provider_part_parse(struct slice title)
     static const char *const titles[CSV_PROVIDER_PARTS] = {
         [CSV_PROXY_ADDRESSES] = "proxyaddresses emailaddresses proxyadressen",
         [CSV_BLOCKED] = ("blockcredential accountdisabled suspended blocked disabled locked inactive nologin "
-                         "gesperrt deaktiviert"),
+                         "isblocked isdisabled islocked deactivated gesperrt deaktiviert"),
         [CSV_ENABLED] = "accountenabled enabled active isactive aktiv",
         [CSV_STATUS] = "status statusreadonly newstatusuploadonly accountstatus",
         [CSV_NETWORKS] = "allownets",

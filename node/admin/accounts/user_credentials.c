@@ -174,9 +174,16 @@ void user_orphaned_tokens_report(struct admin_call *c, json_t *data)
     search.v = admin_view_if_possible(c);
     if (!search.v)
         return;
-    unsigned n = tokens_search(c, search);
+    struct buf note = {};
+    search.names = manages_tokens(c) ? json_array() : nullptr;
+    const unsigned n = tokens_search(c, search);
+    buf_append_str(&note, "API tokens that the user has made are still valid");
+    names_append(&note, ": ", search.names);
+    buf_append_byte(&note, '.');
     if (n)
-        admin_note(data, json_string("API tokens that the user has made are still valid: see the list of tokens."));
+        admin_note(data, admin_text(buf_slice(&note)));
+    json_decref(search.names);
+    buf_close(&note);
 }
 
 /* ---- revocation ---- */

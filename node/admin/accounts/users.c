@@ -248,19 +248,33 @@ static enum account_state lock_wanted(const struct admin_call *c)
                                                          : ACCOUNT_NO_LOGIN;
 }
 
-static void user_locked(struct admin_call *c, json_t *data)
+/* Says what the user still cannot do, if that is more than `wanted` implies. */
+static void kept_lock_report(struct admin_call *c, json_t *data, enum account_state wanted)
 {
     struct store_account a;
     char address[ADMIN_ADDRESS_MAX];
-    if (!admin_arg_bool(&c->request, "only_sending"))
-        user_api_tokens_report(c, data);
     struct store_view *v = admin_view_if_possible(c);
     if (!v || store_account_find(v, admin_lower(arg(c, "address"), address), &a) ||
-        !account_state_is_stricter(a.state, lock_wanted(c)))
+        !account_state_is_stricter(a.state, wanted))
         return;
     json_object_set_new(data, "kept_state", json_string(admin_state_names[a.state]));
-    admin_note(data, json_sprintf("A stricter lock (%s) stays in place. See: mailctl user unlock --help",
+    admin_note(data, json_sprintf("The user %s, because the lock `%s` stays in place. See: mailctl user unlock --help",
+                                  a.state == ACCOUNT_LOCKED     ? "cannot log in, and their mail is refused"
+                                  : a.state == ACCOUNT_NO_LOGIN ? "cannot log in"
+                                                                : "cannot send",
                                   admin_state_names[a.state]));
+}
+
+static void user_locked(struct admin_call *c, json_t *data)
+{
+    if (!admin_arg_bool(&c->request, "only_sending"))
+        user_api_tokens_report(c, data);
+    kept_lock_report(c, data, lock_wanted(c));
+}
+
+static void user_unlocked(struct admin_call *c, json_t *data)
+{
+    kept_lock_report(c, data, ACCOUNT_ACTIVE);
 }
 
 /* False: the call has failed. The command itself reports a user who does not exist. */
@@ -325,6 +339,8 @@ static void user_unlock_now(struct admin_call *c)
     Merlion__Command *command = state_command(admin_arena(c), address, left);
     if (left != ACCOUNT_ACTIVE && store_account_find(v, address, &a) == 0 && !account_state_is_stricter(a.state, left))
         command = lock_command(admin_arena(c), v, address, a.state);
+    if (left != ACCOUNT_ACTIVE)
+        c->after = user_unlocked;
     admin_propose(c, command, "address", "see: mailctl user list");
 }
 
@@ -343,7 +359,11 @@ static void user_unlock_begin(struct admin_call *c)
 
 static void user_unlock(struct admin_call *c)
 {
-    admin_directory_lockout_clear(c, user_unlock_begin);
+    if (admin_arg_bool(&c->request, "only_receiving") && admin_arg_bool(&c->request, "except_sending"))
+        admin_fail(c, ERR_INVALID, "see: mailctl user unlock --help",
+                   "specify --only-receiving or --except-sending, not both");
+    else
+        admin_directory_lockout_clear(c, user_unlock_begin);
 }
 
 /* What it is now: the command may say one of the two. */

@@ -234,6 +234,7 @@ static void user_add_plan(struct planning *p, struct apply_item *i)
     }
     if (i->is_blocked && i->state < 0)
         i->state = ACCOUNT_NO_LOGIN;
+    const char *given_hash = i->hash;
     apply_removed_user_check(p->a, p->v, i);
     int days = i->has_retention ? i->retention : STORE_KEEP_AS_ALL;
     i->set_kept = i->twice = i->held || days != STORE_KEEP_AS_ALL;
@@ -244,9 +245,10 @@ static void user_add_plan(struct planning *p, struct apply_item *i)
     if (i->has_messages && i->messages != STORE_AS_ALL)
         buf_printf(&p->a->shown, ", messages %s", messages_text(i->messages, messages));
     buf_printf(&p->a->shown, "%s%s, %s\n", i->state > 0 ? ", " : "", i->state > 0 ? admin_state_names[i->state] : "",
-               i->hash       ? "password hash from the file"
-               : i->password ? "password from the file"
-                             : "generated password");
+               i->hash != given_hash ? "no password"
+               : i->hash             ? "password hash from the file"
+               : i->password         ? "password from the file"
+                                     : "generated password");
     if (i->set_kept)
         buf_printf(&p->a->shown, "  deleted mail retention: %s\n", kept_text(days, i->held, kept));
     dormant_show(p, i);
@@ -264,6 +266,9 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
     i->set_quota = i->has_quota && i->quota != is->quota_bytes;
     i->set_messages = i->has_messages && i->messages != is->own_messages;
     i->set_state = i->state >= 0 && i->state != (int)is->state;
+    if (i->is_blocked && i->state < 0 && account_logs_in(is->state))
+        buf_printf(&p->a->shown,
+                   "  user %s: blocked in the file, but exists and is not locked; use mailctl user lock\n", i->name);
     if (i->set_state && account_logs_in((enum account_state)i->state) && admin_directory_has_locked(p->v, is)) {
         buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the directory sync has locked the user\n", i->name);
         i->set_state = false;

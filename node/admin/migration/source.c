@@ -85,7 +85,7 @@ static int source_check(const struct admin_request *r, struct err_detail *e)
     if (!is_imap_url(json_get_text(r->args, "from")))
         return err_set(
             e, ERR_INVALID,
-            "give the source as imaps://HOST[:PORT] or imap://HOST[:PORT], with its credentials and options");
+            "give the source as imaps://HOST[:PORT] or imap://HOST[:PORT], and its credentials as separate options");
     if (login && !strstr(login, "%u") && !strstr(login, "%n"))
         return err_set(e, ERR_INVALID, "--login must contain %%u or %%n, or all users would get the same mail");
     if (admin_arg_given(r, "uidl") && !is_uidl_format(admin_arg_string(r, "uidl")))

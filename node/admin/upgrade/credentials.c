@@ -13,11 +13,12 @@ static bool has_web_limit(struct store_view *v, const struct store_account *a)
 
 static const struct effect *effect_on(struct store_view *v, const struct token_record *t)
 {
-    static const struct effect ended = {"token-ended",
-                                        "API tokens end whose maker is gone or no longer an administrator" TO_KEEP};
+    static const struct effect ended = {
+        "token-ended", "API tokens will end whose maker is gone or no longer an administrator" TO_KEEP};
     static const struct effect paused = {"token-paused",
-                                         "API tokens are paused whose maker is locked or suspended" TO_KEEP};
-    static const struct effect limited = {"token-networks", "API tokens work only from their maker's networks" TO_KEEP};
+                                         "API tokens will be paused whose maker is locked or suspended" TO_KEEP};
+    static const struct effect limited = {"token-networks",
+                                          "API tokens will work only from their maker's networks" TO_KEEP};
     static const struct effect personal = {"token-personal",
                                            "API tokens will stop with their maker's lock, role or account" TO_KEEP};
     struct store_account maker;
@@ -39,7 +40,7 @@ static bool token_visit(void *arg, struct slice key, struct slice stored)
 static void link_visit(struct preview *p, const struct store_account *a, const void *)
 {
     static const struct effect limited = {
-        "link-networks", "Open invitations and reset links work only from the user's networks", "user", "users"};
+        "link-networks", "Open invitations and reset links will work only from the user's networks", "user", "users"};
     if (link_is_pending(p->view, a, p->now_ms) && has_web_limit(p->view, a))
         preview_add(p, &limited, a->address, 0, 0);
 }

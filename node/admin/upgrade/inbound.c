@@ -11,13 +11,15 @@
 enum { SLOTS_MAX = 1024, CLIENTS_MAX = 1000 }; /* the newest 64 MB of the trace */
 
 static const struct effect checked = {"private-networks-checked",
-                                      "Mail from private addresses is checked and scanned, unless check.trusted names "
-                                      "them (listed from this node's trace)",
+                                      "Mail from private addresses will be checked and scanned, and `private` leaves "
+                                      "check.trusted. To exempt a gateway, run `mailctl settings add check.trusted "
+                                      "ADDRESS`. Such addresses in this node's trace are listed",
                                       "address", "addresses"};
 static const struct effect distrusted = {
     "proxy-subnet-distrusted",
-    "In the subnet of the shared address, only the members and what --balancer named may send PROXY headers", "address",
-    "addresses"};
+    "In the subnet of the shared address, only the members and what --balancer named will be allowed to send PROXY "
+    "headers. Add any other load balancer to proxy_trusted in maild.conf",
+    "address", "addresses"};
 
 static void client_count(struct preview *p, const struct note_view *note, struct slice trusted, json_t *listed)
 {

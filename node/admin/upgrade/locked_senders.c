@@ -4,8 +4,8 @@
 
 static bool item_visit(void *arg, const struct store_queue_item *item)
 {
-    static const struct effect held = {"queued-mail-held", "Queued mail of a locked user is put on hold", "message",
-                                       "messages"};
+    static const struct effect held = {"queued-mail-held", "Queued mail of a locked user will be put on hold",
+                                       "message", "messages"};
     struct preview *p = arg;
     struct store_account a;
     if (item->account && !item->held && !(item->flags & QUEUE_OPERATOR) &&

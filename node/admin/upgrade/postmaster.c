@@ -5,7 +5,7 @@
 #include <limits.h>
 
 static const struct effect missing = {
-    "postmaster-missing", "Mail for postmaster is rejected until you run mailctl settings set postmaster ADDRESS",
+    "postmaster-missing", "Mail for postmaster will be rejected until you run mailctl settings set postmaster ADDRESS",
     "address", "addresses"};
 
 static void address_add(void *arg, struct slice address)

@@ -4,8 +4,8 @@
 #include "node/transport/inbound/checks/checks.h"
 
 static const struct effect scanners = {"virus-scanners",
-                                       "While one of these milters is down, its node defers inbound and submitted "
-                                       "mail, and mail beyond its limits is not accepted. "
+                                       "While one of these milters is down, its node will defer inbound and submitted "
+                                       "mail, and mail beyond its limits will not be accepted. "
                                        "Exempt a spam filter with `mailctl settings add filter.spam_milters MILTER`",
                                        "milter", "milters"};
 

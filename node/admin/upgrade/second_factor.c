@@ -5,14 +5,14 @@
 #include "node/identity/auth/account_role.h"
 #include "node/identity/auth/app_password.h"
 
-static const struct effect password_refused = {
-    "second-factor-password-refused",
-    "The password of a user with a second factor stops working in mail clients, so each device needs an app password "
-    "(mailctl user app-password add)",
-    "user", "users"};
+static const struct effect password_refused = {"second-factor-password-refused",
+                                               "The password of a user with a second factor will stop working in mail "
+                                               "clients, so each device needs an app password "
+                                               "(mailctl user app-password add)",
+                                               "user", "users"};
 static const struct effect role_unusable = {
     "role-needs-second-factor",
-    "A role can be used with a password only after its holder has set up a second factor, which the console asks for",
+    "A role will work with a password only after its holder has set up a second factor, which the console asks for",
     "user", "users"};
 
 static void user_visit(struct preview *p, const struct store_account *a, const void *)

@@ -4,8 +4,9 @@
 #include "node/transport/senders/spoofing.h"
 
 static const struct effect junked = {"spoofing-junked",
-                                     "Unauthenticated outside mail in the domain's name goes to Junk, and is not "
-                                     "forwarded; name services that send such mail with mailctl domain spoofing",
+                                     "Unauthenticated outside mail in the domain's name will go to Junk, and not be "
+                                     "forwarded. To exempt a service that sends such mail, run `mailctl domain "
+                                     "spoofing DOMAIN --add-except SERVICE`",
                                      "domain", "domains"};
 
 static bool domain_count(void *arg, const struct store_domain *d)

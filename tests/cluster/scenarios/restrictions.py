@@ -28,11 +28,12 @@ def state(node: Node, user: str) -> str:
 def locks(node: Node) -> None:
     for command, wanted, kept in (("lock --only-sending", "no-sending", None), ("lock", "no-login", None),
                                   ("lock --only-sending", "no-login", "no-login"), ("lock --refuse-mail", "locked", None),
-                                  ("lock", "locked", "locked"), ("unlock --only-receiving", "no-login", None),
-                                  ("unlock --except-sending", "no-sending", None), ("unlock", "active", None),
+                                  ("lock", "locked", "locked"), ("unlock --only-receiving", "no-login", "no-login"),
+                                  ("unlock --except-sending", "no-sending", "no-sending"), ("unlock", "active", None),
                                   ("unlock --only-receiving", "active", None)):
         answer = ask(node, "user", *command.split(), ANN)
         check((state(node, ANN), answer.get("kept_state")) == (wanted, kept), f"{command}: {state(node, ANN)}, {answer}")
+    fails(node, "not both", "user", "unlock", ANN, "--only-receiving", "--except-sending")
     with ThreadPoolExecutor(6) as pool:
         list(pool.map(lambda options: node.ctl("user", "lock", ANN, *options), [["--refuse-mail"], [], ["--only-sending"]] * 2))
     check(state(node, ANN) == "locked", "of concurrent locks, the strictest does not win")
@@ -103,6 +104,26 @@ def revocations(node: Node, backup: str) -> None:
     check(answer["made"] == 2 and "withheld" not in answer and logs_in(node, ANN, NEW), answer)
 
 
+def next_owner(node: Node) -> None:
+    """An export gives nothing of a removed user to the next user with that address. It still re-creates the removed one."""
+    user = f"gil@{DOMAIN}"
+    node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    phone = ask(node, "user", "app-password", "add", user, "phone")["password"]
+    node.ctl("user", "forward", user, THIEF)
+    node.ctl("sieve", "put", user, "rules", "-", "--activate", text=f'redirect "{THIEF}";')
+    node.ctl("share", "add", user, BOB)
+    node.ctl("role", "grant", user, "helpdesk")
+    old = node.ctl("export", "--hashes").stdout
+    node.ctl("user", "remove", user, "--yes")
+    for attempt in "first", "second":
+        answer = ask(node, "apply", "-", text=old)
+        check("withheld" not in answer and logs_in(node, user, phone), f"{attempt} apply for the same user: {answer}")
+    node.ctl("user", "remove", user, "--yes")
+    node.ctl("user", "add", user, "--password-stdin", text=NEW + "\n")
+    answer = ask(node, "apply", "-", text=old)
+    check((answer["withheld"], answer["made"]) == (5, 0) and not logs_in(node, user, phone), answer)
+
+
 def imports(node: Node, folder: str) -> None:
     fields = {"far": "allow_nets=192.0.2.0/24", "off": "nologin", "near": "allow_nets=127.0.0.0/8"}
     for name in fields:
@@ -115,6 +136,10 @@ def imports(node: Node, folder: str) -> None:
     with open(path := os.path.join(folder, "users.csv"), "w") as f:
         f.write(f"User principal name,Block credential\nfay@{DOMAIN},WAAR\n")
     fails(node, 'line 2: the value "WAAR"', "user", "import", path)
+    with open(path, "w") as f:
+        f.write(f"user,is_blocked\nnear@{DOMAIN},TRUE\n")
+    said = node.ctl("user", "import", path).stdout
+    check(f"near@{DOMAIN}: blocked in the file" in said and logs_in(node, f"near@{DOMAIN}"), said)
 
 
 def across_upgrade(t: Any) -> None:
@@ -147,6 +172,7 @@ def run(t: Any) -> None:
         node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
     locks(node)
     revocations(node, t.folder("backup"))
+    next_owner(node)
     imports(node, t.folder("import"))
     cluster.verify()
     across_upgrade(t)

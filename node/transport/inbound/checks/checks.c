@@ -241,10 +241,11 @@ void checks_problem(const struct checks *c, struct member_problems *out)
     else if (c->teacher && teacher_is_silent(c->teacher))
         member_problems_add(out, PROBLEM_FILTER_CONTROLLER, "the spam filter's controller is not responding");
     if (silent)
-        member_problems_add(out, PROBLEM_MILTER,
+        member_problems_add(out, PROBLEM_MILTER, "%s (%s)",
                             !silent->gets_pattern    ? "a milter is not responding"
                             : silent->misses_pattern ? "the virus scanner lets the EICAR test file pass"
-                                                     : "the virus scanner is not responding, or cannot scan");
+                                                     : "the virus scanner is not responding, or cannot scan",
+                            silent->address);
     if (clock_steady_ms() < c->unscanned_until_ms)
         member_problems_add(out, PROBLEM_SCANNER_LIMIT,
                             "the virus scanner does not scan a message of %u MB, which is deferred",

@@ -47,6 +47,7 @@ void private_clients_report(struct services *s, json_t *notices)
             notices, "mail-from-private-address",
             json_sprintf("it gets mail from a private address (%.*s), for which SPF fails, so genuine mail may go to "
                          "Junk. Name a gateway that checks mail itself: mailctl settings add check.trusted ADDRESS. "
+                         "Add a printer or an application to relay.networks. "
                          "For a load balancer, turn on the PROXY protocol instead: proxy_protocol in maild.conf",
                          (int)buf_len(&list), (const char *)buf_slice(&list).p));
     buf_close(&list);
