@@ -121,7 +121,7 @@ def next_owner(node: Node) -> None:
     node.ctl("user", "remove", user, "--yes")
     node.ctl("user", "add", user, "--password-stdin", text=NEW + "\n")
     answer = ask(node, "apply", "-", text=old)
-    check((answer["withheld"], answer["made"]) == (5, 0) and not logs_in(node, user, phone), answer)
+    check((answer["withheld"], answer["to_make"]) == (5, 0) and not logs_in(node, user, phone), answer)
 
 
 def imports(node: Node, folder: str) -> None:
