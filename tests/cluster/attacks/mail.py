@@ -47,6 +47,7 @@ def backscatter(a):
     node = a.cluster.nodes[0]
     node.ctl("settings", "set", "queue.hosts", f"never.example 127.0.0.1:{never.port}")
     node.ctl("alias", "add", "gone@example.sg", "x@never.example")
+    node.ctl("settings", "set", "postmaster", a.users[0])
     s = Smtp(node)
     data(s, [f"MAIL FROM:<{victim}> RET=FULL", "RCPT TO:<gone@example.sg> NOTIFY=SUCCESS,FAILURE,DELAY"],
          message("spam", victim, "gone@example.sg"))

@@ -298,7 +298,8 @@ static void helps(void **state)
     (void)state;
     help_usage(admin_verb_find("user add"), "user add", &out);
     expect(&out, "mailctl user add ADDRESS [--password-stdin] [--password-hash] [--quota QUOTA] [--messages MESSAGES] "
-                 "[--name NAME]\n");
+                 "[--name NAME] "
+                 "[--locked] [--networks NETWORKS]\n");
     help_usage(admin_verb_find("alias add"), "alias add", &out);
     expect(&out, "mailctl alias add ADDRESS TARGETS… [--senders SENDERS] [--send-as SEND-AS]\n");
     help_usage(admin_verb_find("member remove"), "member remove", &out);
