@@ -37,7 +37,7 @@ void preview_add(struct preview *p, const struct effect *e, struct slice name, u
         return;
     json_int_t count = member_add(row, "count", 1);
     p->name_bytes += name.n + strlen("\"\",");
-    if (count > PREVIEW_NAMES_MAX && (!p->lists_all || p->name_bytes > ADMIN_LINE_MAX / 4 * 3))
+    if (count > PREVIEW_NAMES_MAX && (!p->lists_all || p->name_bytes > (size_t)ADMIN_LINE_MAX / 4 * 3))
         return;
     json_string_set(json_object_get(row, "unit"), count == 1 ? e->one : e->many);
     json_array_append_new(json_object_get(row, "names"), admin_text(name));

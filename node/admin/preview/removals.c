@@ -11,7 +11,6 @@
 #include "store/domains.h"
 #include "base/json.h"
 #include "node/identity/references/referrers.h"
-#include "store/domains.h"
 #include "store/safe_defaults.h"
 
 #define USERS "user", "users"
