@@ -1,4 +1,5 @@
 /* Previews of operations that remove or change a way to log in, or a name at which mail arrives. Compute threads. */
+#include "base/json.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/preview/effects.h"
 #include "node/identity/access/credentials.h"
@@ -6,11 +7,10 @@
 #include "node/identity/auth/admission.h"
 #include "node/identity/auth/app_password.h"
 #include "node/identity/auth/session_credential.h"
+#include "node/identity/references/referrers.h"
 #include "store/address.h"
 #include "store/dav.h"
 #include "store/domains.h"
-#include "base/json.h"
-#include "node/identity/references/referrers.h"
 #include "store/safe_defaults.h"
 
 #define USERS "user", "users"
