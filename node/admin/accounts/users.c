@@ -508,7 +508,7 @@ ADMIN_OPERATION(user_unlock, 480, user_unlock,
              {"only_receiving", ADMIN_BOOL, .help = "only accept inbound mail again; logins stay disabled"},
              {"except_sending", ADMIN_BOOL, .help = "allow logins and inbound mail, but leave sending suspended"}},
     .done = "Unlocked user %s.\n",
-    .route = {"POST", "/users/{address}/unlock", "{" USER_FIELDS "}"},
+    .route = {"POST", "/users/{address}/unlock", "{" USER_FIELDS ", kept_state?:string}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_ADDRESS, .free = "only_receiving except_sending"})
 
 ADMIN_OPERATION(user_quota, 490, user_quota,
