@@ -212,10 +212,7 @@ bool user_credentials_remain(const struct admin_call *c, struct store_view *v, u
 
 void user_password_randomize(struct admin_call *c)
 {
-    uint8_t password[32];
-    random_bytes(password, sizeof password);
-    ENSURE(password_hash_random(slice_make(password, sizeof password), c->password) == 0);
-    mem_wipe(password, sizeof password);
+    password_hash_unknown(c->password);
 }
 
 /* ---- user credentials list ---- */

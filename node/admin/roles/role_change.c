@@ -60,7 +60,6 @@ Merlion__AttributeChange *role_change_propose(struct store_view *v, struct arena
     links_made_end_propose(a, set, account);
     /* Also at a grant: tokens that ended with a role before the upgrade are still stored, and would work again. */
     const bool tokens_remain =
-
         !personal_tokens_remove((struct token_removal){.view = v, .arena = a, .set = set, .maker = account});
     return tokens_remain && g && g->role == ROLE_ADMINISTRATOR ? nullptr : change;
 }

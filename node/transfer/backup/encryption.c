@@ -67,7 +67,10 @@ int backup_encryption_choose(struct services *s, const struct backup_directory *
         return err_set(e, ERR_CONFLICT, "only a member of a cluster can encrypt a backup: add --plain");
     const bool may_export_later = o->encrypt && !found->is_plain;
     o->encrypt = true;
-    if (found->is_encrypted || (newest_key(s) && newest_key(s) == exported_key(s)))
+    if (found->is_encrypted)
+        return 0;
+    const uint32_t newest = newest_key(s);
+    if (newest && newest == exported_key(s))
         return 0;
     if (!may_export_later)
         return err_set(e, ERR_CONFLICT,

@@ -12,7 +12,6 @@
 #include "store/domains.h"
 #include "store/removal.h"
 
-#include <openssl/rand.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -287,11 +286,8 @@ static int plan_make(struct session *s, const struct sync_snapshot *snapshot, bo
     struct sync_run *run = s->run;
     struct sync_options options = run->options;
     struct store_view *v;
-    uint8_t secret[32];
     char hash[PASSWORD_HASH_MAX];
-    ENSURE(RAND_bytes(secret, sizeof secret) == 1 &&
-           password_hash_random(slice_make(secret, sizeof secret), hash) == 0);
-    mem_wipe(secret, sizeof secret);
+    password_hash_unknown(hash);
     options.password = hash;
     options.incomplete = incomplete;
     int rc = barrier_wait(s);

@@ -26,9 +26,7 @@ static constexpr char PATTERN[] = PART MILTER_EICAR_BASE64 PART "UklGRgwAAABBQ09
 
 bool scanners_are_required(struct services *s)
 {
-    struct store_position p;
-    store_position(s->store, &p);
-    return p.format >= STORE_FORMAT_SAFE_DEFAULTS;
+    return store_format(s->store) >= STORE_FORMAT_SAFE_DEFAULTS;
 }
 
 bool scanner_is_required(const struct checks *c, unsigned milter)
