@@ -23,6 +23,7 @@
 #include "ctl/time_zone.h"
 #include "ctl/wait.h"
 #include "ctl/harmless.h"
+#include "protocol/admin/result.h"
 
 #include <ctype.h>
 #include <poll.h>
@@ -299,7 +300,7 @@ void ctl_data_print(const struct options *o, const json_t *data)
         if (isatty(STDOUT_FILENO))
             qr_print(json_object_get(data, "qr"));
         show_data(o->verb, data, &out);
-        if (o->verb->done)
+        if (o->verb->done && !admin_is_incomplete(data))
             fill_in(o->verb->done, first_arg(o), &out);
         struct buf notes = {0};
         show_notes(data, &notes);
@@ -311,6 +312,14 @@ void ctl_data_print(const struct options *o, const json_t *data)
     }
     ctl_print_escaped(stdout, buf_slice(&out));
     buf_close(&out);
+    size_t i;
+    const json_t *missing;
+    json_array_foreach(o->json ? NULL : json_object_get(data, "incomplete"), i, missing)
+    {
+        buf_printf(&out, "mailctl: %s\n", json_string_value(missing));
+    }
+    ctl_print_escaped(stderr, buf_slice(&out));
+    buf_close(&out);
     if (!o->json && command_of(o)->epilogue)
         command_of(o)->epilogue(o, data);
 }
@@ -318,6 +327,8 @@ void ctl_data_print(const struct options *o, const json_t *data)
 /* What was shown may be bad news, which a script is to see from the exit code. */
 static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
 {
+    if (admin_is_incomplete(data))
+        return CTL_FAILED;
     for (struct slice rest = slice_str(o->verb->fails_if); rest.n > 0;) {
         size_t n = slice_find(rest, ' ');
         if (json_integer_value(json_object_getn(data, (const char *)rest.p, n)) > 0)

@@ -10,6 +10,7 @@
 /* ---- arguments, columns and help ---- */
 
 #define PREVIEW(name) #name
+#define NOTHING ""
 #define REQUIRED .required = true, .positional = true
 /* Of long lists mailctl asks for one piece after the other. */
 #define AFTER {"after", ADMIN_STRING, .inner = true, .help = "the last row of the previous page"}
