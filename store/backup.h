@@ -36,7 +36,7 @@ enum { STORE_FORMAT_BACKUP_CHAINS = 5 };
 
 struct backup_watch;
 
-#define BACKUP_AS_OF_FUTURE "--as-of is in the future: give a time before the bucket was tampered with, in UTC"
+#define BACKUP_AS_OF_FUTURE "--as-of is in the future: give a time before the bucket was tampered with"
 
 /* Where a backup is. What it points to must outlive whatever is opened with it. */
 struct backup_place {

@@ -40,7 +40,7 @@ struct admin_arg {
     bool inner;          /* between mailctl and maild alone: neither an option nor in the help */
     bool unaudited;      /* mail content: mailctl audit does not record it */
     bool idn;            /* addresses or domains: the handler gets internationalized domain names in their ASCII form */
-    bool time;           /* it may be a date (date.h), to which mailctl adds the offset of --time-zone */
+    bool time;           /* it may be a date (date.h): the handler gets it with an offset */
     bool last_day;       /* of those: a day without a time stands for its end */
     bool duration;       /* a duration (duration.h) */
     unsigned unit_s;     /* a number of units of so many seconds, for which mailctl also takes a duration */

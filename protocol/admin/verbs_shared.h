@@ -16,7 +16,7 @@
 #define AFTER {"after", ADMIN_STRING, .inner = true, .help = "the last row of the previous page"}
 #define ADDRESS_ARG {"address", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"}
 #define SINCE_UNTIL(which) \
-    {"since", ADMIN_STRING, .time = true, .help = "only " which " since this time: an age (90s, 10m, 4h, 2d) or \"2026-12-22 15:30\" (UTC)"}, \
+    {"since", ADMIN_STRING, .time = true, .help = "only " which " since this time: an age (90s, 10m, 4h, 2d) or \"2026-12-22 15:30\""}, \
     {"until", ADMIN_STRING, .time = true, .help = "only " which " until this time, in the same format"}
 #define BACKUP_SOURCE \
     {"source", ADMIN_STRING, .required = true, .help = "`bucket`, or a directory of this node from `mailctl backup sources`"}
@@ -25,7 +25,7 @@
 #define BACKUP_POINT {"point", ADMIN_STRING, .help = "a restore point from `mailctl backup list` (default: the newest)"}
 #define BACKUP_AS_OF \
     {"as_of", ADMIN_STRING, .time = true, \
-     .help = "read a versioned bucket as it was at this time: an age (4h, 2d) or \"2026-12-22 15:30\" (UTC)"}
+     .help = "read a versioned bucket as it was at this time: an age (4h, 2d) or \"2026-12-22 15:30\""}
 /* storage_config_update (node/mailbox/objectstore/storage_config.h) reads these. */
 #define STORAGE_BUCKET_ARGS \
     {"endpoint", ADMIN_STRING, .help = "the server's URL without the bucket: https://HOST[:PORT]"}, \
