@@ -119,9 +119,11 @@ struct admin_verb {
     struct admin_column columns[ADMIN_COLUMNS_MAX];
     bool looks; /* changes nothing, and tells nothing of what people write: mailctl audit has no line of it */
     bool looks_without_options; /* the same if only the first argument is given */
-    /* What it deletes or overwrites, such as "the user's app passwords", or NOTHING. Required unless it only looks. */
+    /* The mail, calendar items, contacts, scripts, backups, keys or credentials that it deletes or overwrites, to follow "It deletes".
+     * Otherwise NOTHING: a setting or an access right can be set again. Every operation declares it, unless it only looks. */
     const char *destroys;
-    const char *undo;     /* the command that brings that back; NULL: none does, so it asks first and says so */
+    const char *destroys_with; /* an argument without which it destroys nothing; may be NULL */
+    const char *undo;          /* the command that brings that back; NULL: none does, so it asks first and says so */
     const char *confirm;  /* what is asked before it is done unless --yes; %s is the first argument; NULL: nothing is */
     const char *unasked;  /* an argument with which it is done without asking */
     const char *preview;  /* PREVIEW(name) if it can destroy mail or lock users out (node/admin/common/preview.h) */
