@@ -131,8 +131,11 @@ struct admin_verb {
     const char *wait;     /* what --wait waits for; NULL: the verb is done when it answers */
     unsigned audit;       /* enum audit_rule */
     enum zone_need zones; /* irrelevant with `looks` */
-    const char *fails_if; /* members of data, space separated: mailctl exits with 1 if one of them is above 0 */
-    const char *fails_unless; /* a member of data: mailctl exits with 1 unless it is true */
+    /* Members of data that make mailctl exit with 1. For an operation that `looks` or `checks` they are a verdict. For any
+     * other they mean that it is only partly done (result.h). */
+    const char *fails_if;     /* space separated: one of them is above 0 */
+    const char *fails_unless; /* it is not true */
+    bool checks;              /* it is audited, but only tests something */
     enum admin_barrier barrier;
     unsigned
         format; /* the data format that must be active (docs/internals/formats.md), checked after the barrier; 0: any */
