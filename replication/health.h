@@ -43,7 +43,8 @@ struct replication_health {
     uint32_t disk_ms, cpu_ms; /* sustained latency of a durable write, and of waking a thread */
 
     unsigned zones;      /* that have a replica */
-    bool zones_wanted;   /* acknowledge.zones is 2 */
+    bool two_zones;      /* the voters are in two zones, or only an outage has left them in one */
+    bool zones_wanted;   /* acknowledge.zones is 2, or auto with two_zones */
     bool zone_away;      /* no second zone can store writes; known only with zones_wanted */
     bool zone_degraded;  /* writes are acknowledged in one zone, by acknowledge.degrade_after_s */
     struct lag one_zone; /* acknowledged mail that only one zone has */

@@ -324,6 +324,7 @@ struct elections {
 
 struct zone_rule {
     bool wanted, away, degraded, degraded_recorded;
+    bool two_zones, two_zones_recorded; /* the layout in which acknowledge.zones = auto means 2 */
     int64_t degrade_after_ms, away_ms;
     uint64_t index;
     uint64_t owed_index, owed_term; /* as leader: what the second zone must have before the degraded state ends */
