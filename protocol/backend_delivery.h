@@ -22,6 +22,7 @@ enum recipient_kind {
     RECIPIENT_BLOCKED,    /* all its targets block the sender: 550 5.7.1 */
     RECIPIENT_RESTRICTED, /* a list that does not admit the sender: 550 5.7.1 */
     RECIPIENT_SUSPENDED,  /* its domain is suspended, and defers mail: 451 4.3.0 */
+    RECIPIENT_UNASSIGNED, /* postmaster, while nobody gets its mail: 451 4.3.5 */
 };
 enum { RECIPIENT_FOREIGN_BYTES = 96 * 1024 };
 struct recipient {

@@ -402,6 +402,9 @@ void smtp_recipient_refuse(struct smtp *m, const char *address, enum recipient_k
     case RECIPIENT_SUSPENDED:
         smtp_reply(m, 451, "4.3.0", "<%s>: The recipient's domain is suspended, try again later", address);
         break;
+    case RECIPIENT_UNASSIGNED:
+        smtp_reply(m, 451, "4.3.5", "<%s>: No postmaster has been named yet, try again later", address);
+        break;
     case RECIPIENT_LOCAL:
     case RECIPIENT_BLOCKED: /* sender_refuse */
     case RECIPIENT_RESTRICTED:
