@@ -108,6 +108,7 @@ struct store {
     uint64_t index, term, modseq;
     uint64_t modseq_offset; /* store/modseq.h */
     uint64_t actor;         /* of the command under way: Command.actor */
+    bool hides_removed;     /* from the command under way (store/removed_users.h) */
     struct request_id request;
     struct news *news, **news_last; /* news.c */
     struct sum128 digest;
