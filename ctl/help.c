@@ -4,6 +4,7 @@
 #include "ctl/connection.h"
 #include "ctl/options.h"
 #include "ctl/spellings.h"
+#include "protocol/admin/loss.h"
 
 #include <stdio.h>
 
@@ -224,13 +225,14 @@ void help_verb(const struct admin_verb *verb, const char *command, struct buf *o
     help_usage(verb, command, out);
     if (strcmp(command, spelling_chosen(verb)) != 0)
         buf_printf(out, "\nThe manual uses `mailctl %s` for this task.\n", spelling_chosen(verb));
-    if (verb->about[0]) {
-        struct buf about = {0};
-        help_links_strip(verb->about, &about);
+    struct buf about = {0};
+    help_links_strip(verb->about, &about);
+    admin_loss_write(verb, verb->about[0] ? "\n\n" : "", "", &about);
+    if (buf_len(&about) > 0) {
         buf_append_byte(out, '\n');
         help_wrap(buf_slice(&about), out);
-        buf_close(&about);
     }
+    buf_close(&about);
     arguments_write(verb, out);
     buf_append_str(out, "\nExamples:\n");
     indented(verb->examples, out);

@@ -6,6 +6,7 @@
 #include "ctl/prompt.h"
 #include "ctl/run.h"
 #include "ctl/show.h"
+#include "protocol/admin/loss.h"
 
 #include <stdlib.h>
 
@@ -135,13 +136,21 @@ static bool warning_print(const struct options *o)
 
 int preview_confirm(const struct options *o, const char *question, struct err_detail *e)
 {
-    int wanted = has_preview(o) ? preview_wanted(o, question != NULL, e) : 0;
+    bool is_final = admin_loss_is_final(o->verb, o->args) && !json_get_bool(o->args, "dry_run");
+    int wanted = has_preview(o) || is_final ? preview_wanted(o, question != NULL, e) : 0;
 
     if (wanted < 0)
         return wanted;
-    if ((wanted || command_of(o)->always_previews) && warning_print(o) && wanted && !question)
-        question = "Continue?";
-    return question && !o->yes ? confirm(question, e) : 0;
+    bool warns = !has_preview(o) || ((wanted || command_of(o)->always_previews) && warning_print(o));
+    if (o->yes || (!question && !(wanted && warns)))
+        return 0;
+    struct buf text = {0};
+    if (is_final)
+        admin_loss_write(o->verb, "", " ", &text);
+    buf_printf(&text, "%s%c", question ? question : "Continue?", '\0');
+    int rc = confirm((const char *)buf_slice(&text).p, e);
+    buf_close(&text);
+    return rc;
 }
 
 void preview_print_whole(const json_t *preview)

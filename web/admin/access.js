@@ -105,7 +105,7 @@ function tokensCard() {
   const area = loaded(async reload => {
     const revoke = (/** @type {string} */ name) => destroy({
       title: `Revoke the token ${name}?`,
-      description: "Programs that use it stop working at once.",
+      description: "Programs that use it stop working at once. This cannot be undone.",
       submit: "Revoke token",
       action: () => call("token remove", { name }),
       done: "Revoked the token.",

@@ -133,7 +133,7 @@ function dkimCard(name, hasKeys, reload) {
   }, reload);
   const remove = () => destroy({
     title: `Delete the DKIM keys of ${name}?`,
-    description: "Mail from this domain is no longer signed, so other servers may treat it as spam.",
+    description: "Mail from this domain is no longer signed, so other servers may treat it as spam. This cannot be undone.",
     submit: "Delete keys",
     action: () => call("domain unsign", { name }),
     done: "Deleted the DKIM keys.",

@@ -181,7 +181,7 @@ function suspendOrRemoveCard({ name, state }, reload) {
   const resume = async () => report(await call("domain resume", { name }), `${name} is active again.`, reload);
   const remove = () => destroy({
     title: `Remove ${name}?`,
-    description: "The cluster stops accepting mail for it. Remove its users, aliases and domain aliases first.",
+    description: "The cluster stops accepting mail for it. Remove its users, aliases and domain aliases first. This cannot be undone.",
     typeToConfirm: name,
     submit: "Remove domain",
     action: () => call("domain remove", { name }),

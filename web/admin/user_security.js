@@ -35,10 +35,10 @@ async function changePassword(address, reload) {
   /** @type {Api.Result<"user passwd"> | undefined} */
   const result = await formDialog({
     title: `Set the password of ${address}`,
-    description: "This closes the user's sessions, and revokes their app passwords.",
+    description: "This closes the user's sessions, and permanently revokes their app passwords.",
     fields: NEW_PASSWORD_FIELDS,
     submit: "Set password",
-    onSubmit: values => call("user passwd", { address, ...values }),
+    onSubmit: values => call("user passwd", { address, ...values }, { confirmed: true }),
   });
   const valid = result?.still_valid ? credentialNames(result.still_valid) : [];
   await report(result && { ...result, notes: result.unreached.length || result.one_zone ? result.notes : [] }, "Changed the password.", reload);
@@ -62,7 +62,7 @@ async function secure(address, reload) {
     title: `Secure ${address}?`,
     description: "This locks the user, and revokes the password, two-step verification and all other credentials. " +
       "It also removes the forward, the out-of-office reply, signatures, sender rules and the mailbox rights that the user gave, " +
-      "deactivates the filter scripts and holds queued mail. No mail is deleted.",
+      "deactivates the filter scripts and holds queued mail. No mail is deleted. The credentials cannot be brought back.",
     submit: "Secure",
     action: () => call("user secure", { address }),
   });
@@ -115,7 +115,7 @@ function secondFactorCard(address) {
     const totp = await call("user totp show", { address });
     const remove = () => destroy({
       title: `Turn off two-step verification for ${address}?`,
-      description: "The password alone then opens the user's mail. Make sure that the request really comes from this user.",
+      description: "The password alone then opens the user's mail. Make sure that the request really comes from this user. This cannot be undone.",
       submit: "Turn off",
       action: () => call("user totp remove", { address }),
       done: "Turned off two-step verification.",
@@ -164,7 +164,7 @@ function appPasswordsCard(address) {
   const area = loaded(async reload => {
     const revoke = (/** @type {string} */ name) => destroy({
       title: `Revoke the app password ${name}?`,
-      description: "Mail clients that use it are disconnected.",
+      description: "Mail clients that use it are disconnected. This cannot be undone.",
       submit: "Revoke",
       action: () => call("user app-password remove", { address, name }),
       done: "Revoked the app password.",

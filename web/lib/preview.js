@@ -21,8 +21,10 @@ function effectNotice({ title, unit, count: affected, names, messages, bytes: si
  * @param {Api.Result<"preview">} result
  * @returns {HTMLElement[]} empty if there is nothing to warn of
  */
-export function effectNotices({ effects, complete }) {
+export function effectNotices({ effects, complete, irreversible }) {
   const notices = effects.map(effect => effectNotice(effect, complete));
+  if (irreversible && notices.length > 0)
+    notices.push(h("p", {}, irreversible));
   return complete ? notices : [...notices, notice("warning", "There is too much to count: more mail and more users may be affected.")];
 }
 

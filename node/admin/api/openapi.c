@@ -3,6 +3,7 @@
 
 #include "node/identity/access/access.h"
 #include "node/admin/api/request.h"
+#include "protocol/admin/loss.h"
 #include "protocol/admin/route_schema.h"
 
 #include <pthread.h>
@@ -119,8 +120,12 @@ static void verb_describe(json_t *operation, const struct api_target *t)
     arguments_set(operation, t, body);
     json_object_set_new(operation, "summary",
                         t->show_only ? json_sprintf("Show what `%s` has set", verb->name) : json_string(verb->summary));
-    if (!t->show_only && verb->about && verb->about[0])
-        json_object_set_new(operation, "description", json_string(verb->about));
+    struct buf about = {0};
+    buf_append_slice(&about, slice_str(verb->about));
+    admin_loss_write(verb, buf_len(&about) ? "\n\n" : "", "", &about);
+    if (!t->show_only && buf_len(&about) > 0)
+        json_object_set_new(operation, "description", admin_text(buf_slice(&about)));
+    buf_close(&about);
     json_object_set_new(json_object_get(operation, "responses"), "200",
                         json_pack("{s:s, s:{s:{s:o}, s:{s:{s:s}}}}", "description", "The result.", "content",
                                   "application/json", "schema", result_schema(t->route), "text/event-stream", "schema",

@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "node/admin/common/attributes.h"
+#include "protocol/admin/loss.h"
 
 /* ---- effects ---- */
 
@@ -140,6 +141,16 @@ static void counting_work(struct compute_job *job)
     store_view_close(&k->preview.view);
 }
 
+static void loss_add(struct admin_call *c)
+{
+    struct buf loss = {0};
+    if (!admin_loss_is_final(c->request.verb, c->request.args))
+        return;
+    admin_loss_write(c->request.verb, "", "", &loss);
+    json_object_set_new(admin_result(c), "irreversible", admin_text(buf_slice(&loss)));
+    buf_close(&loss);
+}
+
 static void counting_done(struct task *t)
 {
     struct counting *k = container_of(t, struct counting, job.task);
@@ -147,6 +158,7 @@ static void counting_done(struct task *t)
         admin_fail(k->call, k->status, NULL, "cannot read the metadata store: %s", err_text(k->status));
     } else {
         json_object_update_new(admin_result(k->call), preview_finish(&k->preview));
+        loss_add(k->call);
         admin_done(k->call);
     }
     mem_free(k->arg);

@@ -36,14 +36,14 @@ static const char *const harmless[] = {
     "settings add", /* no setting that is a list warns of more entries */
     "share add", "room add", "room set", "calendar share", "calendar unshare",
     "calendar link add", "calendar link remove",
-    "sieve activate", "sieve deactivate", "sieve delete", "sieve put", "user forward", "user vacation",
+    "sieve activate", "sieve deactivate", "sieve delete", "user forward", "user vacation",
     "storage compact", "storage off", "storage on", "storage remove", "storage set", "storage test",
     "storage key export", "storage key import", "storage key rotate",
     "undelete", "undelete list", "undelete matching",
     "user add", "user app-password add", "user hold", "user invite", "user name", "user reinstate", "user unlock",
     "user secured restore",
     "user old-login", /* the present address still logs in */
-    "user passwd", "user reset-link", /* they give the user a way in */
+    "user reset-link", /* it gives the user a way in */
     "user totp confirm", "user totp enroll", "user totp verify",
     NULL};
 
@@ -86,6 +86,21 @@ static void every_operation_is_classified(void **state)
             fail_msg("no such operation: %s", *name);
 }
 
+/* The scenario `destruction` shows that each declaration holds. */
+static void every_operation_declares_what_it_destroys(void **state)
+{
+    (void)state;
+    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
+        bool destroys = v->destroys && v->destroys[0];
+        if (v->looks ? destroys : !v->destroys)
+            fail_msg("%s: declare either .looks or .destroys", v->name);
+        if (v->undo && (!destroys || !admin_verb_find(v->undo)))
+            fail_msg("%s: .undo must name the operation that brings back what it destroys", v->name);
+        if (v->destroys_with && (!destroys || !admin_verb_arg(v, v->destroys_with)))
+            fail_msg("%s: .destroys_with must name one of its arguments", v->name);
+    }
+}
+
 static int parse(const char *line, bool *preview_r)
 {
     struct admin_request r = {0};
@@ -113,6 +128,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_operation_is_classified),
+        cmocka_unit_test(every_operation_declares_what_it_destroys),
         cmocka_unit_test(a_preview_is_never_taken_for_its_operation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
