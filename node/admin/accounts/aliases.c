@@ -428,6 +428,7 @@ ADMIN_OPERATION(alias_add, 850, alias_add_begin,
               .help = "addresses that receive the alias's mail"}, LIST_OPTIONS},
     .manual = "guide/aliases.md",
     .columns = ALIAS_COLUMNS,
+    .destroys = NOTHING,
     .route = {"POST", "/aliases", ALIAS_RESULT},
     .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets senders send_as"})
 
@@ -445,6 +446,7 @@ ADMIN_OPERATION(alias_set, 860, alias_add_begin,
              LIST_OPTIONS},
     .manual = "guide/aliases.md",
     .columns = ALIAS_COLUMNS,
+    .destroys = NOTHING,
     .route = {"PATCH", "/aliases/{address}", ALIAS_RESULT},
     .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "targets senders send_as"})
 
@@ -497,6 +499,7 @@ ADMIN_OPERATION(alias_permit, 874, permission_change,
                 "mailctl alias permit info@example.org --send-as bob@example.org\n",
     .args = PERMISSION_ARGS,
     .columns = ALIAS_COLUMNS,
+    .destroys = NOTHING,
     .route = {"POST", "/aliases/{address}/permissions", ALIAS_RESULT},
     .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "senders send_as"})
 
@@ -511,6 +514,7 @@ ADMIN_OPERATION(alias_revoke, 876, permission_change,
     .examples = "mailctl alias revoke all@example.org --senders printer@example.org\n",
     .args = PERMISSION_ARGS,
     .columns = ALIAS_COLUMNS,
+    .destroys = NOTHING,
     .route = {"DELETE", "/aliases/{address}/permissions", ALIAS_RESULT},
     .access = {.roles = DOMAIN_ADMIN, BY_ADDRESS, .free = "senders send_as"})
 
@@ -527,6 +531,7 @@ ADMIN_OPERATION(alias_remove, 880, alias_remove_begin,
              {"targets", ADMIN_LIST, .positional = true, .idn = true, .help = "targets to remove from the alias"},
              {"keep_references", ADMIN_BOOL, .help = "leave what refers to the alias to the next owner of the address"}},
     .columns = ALIAS_COLUMNS,
+    .destroys = NOTHING,
     .confirm = "Remove alias %s?",
     .unasked = "targets",
     .preview = PREVIEW(alias_removal),

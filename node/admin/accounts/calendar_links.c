@@ -140,6 +140,7 @@ ADMIN_OPERATION(calendar_link_add, 959, link_add,
              {"calendar", ADMIN_STRING, .help = "a NAME from `mailctl calendar list` (default: default)"},
              {"access", ADMIN_STRING, .choices = "busy read", .help = "`busy` shows only the times (default: read)"}},
     .head = {{"url", "Link", ADMIN_TEXT}},
+    .destroys = NOTHING,
     .route = {"POST", "/users/{user}/calendar-links", "{user, url:string|null, path}"},
     .access = {.roles = DOMAIN_ADMIN | USER, .flags = RULE_SENSITIVE, BY_USER, .free = "calendar access"})
 
@@ -169,6 +170,7 @@ ADMIN_OPERATION(calendar_link_remove, 959, link_remove,
     .args = {CALENDAR_LINK_OWNER_ARG,
              {"calendar", ADMIN_STRING, .help = "only those of this calendar"},
              {"access", ADMIN_STRING, .choices = "busy read", .help = "only those with this access"}},
+    .destroys = "the secret of each link",
     .done = "Revoked the links of %s.\n",
     .route = {"DELETE", "/users/{user}/calendar-links", "{user}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "calendar access"})

@@ -189,6 +189,7 @@ ADMIN_OPERATION(user_invite, 660, user_invite,
              {"quota", ADMIN_SIZE, .help = "the storage limit, such as 10G (default: the domain's)"},
              LINK_EXPIRES_ARG("7d")},
     .columns = {{"address", "USER", ADMIN_TEXT}, LINK_COLUMNS},
+    .destroys = NOTHING,
     .route = {"POST", "/invitations", LINK_RESULT},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("quota", QUOTA)),
                .free = "name expires"})
@@ -203,6 +204,7 @@ ADMIN_OPERATION(user_reset_link, 670, user_reset_link,
     .examples = "mailctl user reset-link ann@example.org\n",
     .args = {ADDRESS_ARG, LINK_EXPIRES_ARG("24h")},
     .columns = {{"address", "USER", ADMIN_TEXT}, LINK_COLUMNS},
+    .destroys = NOTHING,
     .route = {"POST", "/users/{address}/reset-link", LINK_RESULT},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "expires"})
 
@@ -217,4 +219,5 @@ ADMIN_OPERATION(console_link, 1080, console_link,
     .examples = "mailctl console link\n",
     .args = {LINK_EXPIRES_ARG("24h")},
     .columns = {LINK_COLUMNS},
+    .destroys = NOTHING,
     .access = {.flags = RULE_LOCAL})

@@ -144,5 +144,6 @@ ADMIN_OPERATION(user_old_login, 361, user_old_login,
              {"off", ADMIN_BOOL, .help = "end logins with the old address now"}},
     .columns = {{"address", "OLD ADDRESS", ADMIN_TEXT}, {"user", "USER", ADMIN_TEXT},
                 {"until_ms", "LOGS IN UNTIL", ADMIN_TIME}},
+    .destroys = NOTHING,
     .route = {"PUT", "/aliases/{address}/login", "{address, user, until_ms:int|null}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "until off"})

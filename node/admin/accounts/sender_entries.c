@@ -327,6 +327,7 @@ ADMIN_OPERATION(sender_block, 890, change,
                 "mailctl sender block eve@example.com --for ann@example.org\n",
     .args = {SENDER_ARGS, SENDER_COMMENT},
     SENDER_TABLE,
+    .destroys = NOTHING,
     .route = {"POST", "/senders/block", "{" SENDERS_FIELDS "}"},
     .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
 
@@ -343,6 +344,7 @@ ADMIN_OPERATION(sender_allow, 900, change,
     .examples = "mailctl sender allow partner.example --for example.org\n",
     .args = {SENDER_ARGS, SENDER_COMMENT},
     SENDER_TABLE,
+    .destroys = NOTHING,
     .route = {"POST", "/senders/allow", "{" SENDERS_FIELDS "}"},
     .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
 
@@ -360,6 +362,7 @@ ADMIN_OPERATION(sender_trust, 905, change,
                 "mailctl sender trust dev-bounces@lists.example 192.0.2.7 --for ann@example.org\n",
     .args = {SENDER_ARGS, SENDER_COMMENT},
     SENDER_TABLE,
+    .destroys = NOTHING,
     .route = {"POST", "/senders/trust", "{" SENDERS_FIELDS "}"},
     .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders comment"})
 
@@ -372,6 +375,7 @@ ADMIN_OPERATION(sender_remove, 910, change,
     .examples = "mailctl sender remove eve@example.com --for ann@example.org\n",
     .args = {SENDER_ARGS},
     SENDER_TABLE,
+    .destroys = NOTHING,
     .route = {"DELETE", "/senders", "{" SENDERS_FIELDS "}"},
     .access = {.roles = DOMAIN_ADMIN | USER, ARGS(ARG("for", SCOPE)), .free = "senders"})
 

@@ -204,6 +204,7 @@ ADMIN_OPERATION(trace, 1500, trace,
                 {"step", "STEP", ADMIN_TEXT},
                 {"address", "WHO", ADMIN_TEXT},
                 {"what", "WHAT", ADMIN_TEXT}},
+    .destroys = NOTHING,
     .route = {"GET", "/trace",
               "{steps:[{time_ms:int, node, id, step, address, what, recipients?:[string], junk?:{mailbox, uid:int}}], silent:[string]}"},
     .access = {.roles = STAFF, .flags = RULE_FILTERED | RULE_METADATA, .free = "what since until"})

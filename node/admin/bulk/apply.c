@@ -368,6 +368,7 @@ ADMIN_OPERATION(user_import, 550, apply,
              {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines records passwords run",
               .help = "the step to perform"},
              {"text", ADMIN_PASSWORD, .inner = true, .empty_ok = true, .help = "a chunk of the file"}},
+    .destroys = NOTHING,
     .done = "",
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "file dry_run step text"})
 
@@ -450,6 +451,7 @@ ADMIN_OPERATION(apply, 1630, apply,
              {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines passwords run",
               .help = "the step to perform"},
              {"text", ADMIN_PASSWORD, .inner = true, .empty_ok = true, .help = "a chunk of the file"}},
+    .destroys = NOTHING,
     .done = "",
     .access = {.flags = RULE_SENSITIVE})
 

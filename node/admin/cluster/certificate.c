@@ -203,6 +203,7 @@ ADMIN_OPERATION(certificate_renew, 1160, certificate_renew,
              {"new_key", ADMIN_BOOL, .help = "generate new keys; remove the TLSA records of the old keys first"},
              {"new_account", ADMIN_BOOL,
               .help = "generate new keys and a new ACME account, so that the old account key is of no use"}},
+    .destroys = NOTHING,
     .done = "The leader is requesting the certificates; follow the progress with mailctl certificate list.\n",
     .route = {"POST", "/certificates/renew", "{names}"},
     .access = {ADMINISTRATORS_ONLY})

@@ -59,6 +59,7 @@ ADMIN_OPERATION(clock_confirm, 56, confirmation_propose,
     .manual = "runbooks/clock-jump.md",
     .examples = "mailctl cluster confirm-time --preview\n"
                 "mailctl cluster confirm-time\n",
+    .destroys = "the retained mail and the records that are due by the clocks",
     .confirm = "Trust the clocks?",
     .preview = PREVIEW(clock_jump),
     .columns = {{"time_ms", "TIME", ADMIN_MOMENT}},

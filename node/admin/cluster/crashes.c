@@ -156,5 +156,6 @@ ADMIN_OPERATION(crash_clear, 1626, crash_clear,
     .examples = "mailctl crash clear 5c1e09a47be2d310\nmailctl crash clear all\n",
     .args = {{"id", ADMIN_STRING, REQUIRED, .help = "the crash, from `mailctl crash list`, or `all`"}},
     .columns = {{"cleared", "CLEARED", ADMIN_NUMBER}},
+    .destroys = NOTHING,
     .route = {"DELETE", "/crashes/{id}", "{cleared:int, " UNREACHED "}"},
     .access = {ADMINISTRATORS_ONLY})

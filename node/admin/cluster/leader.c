@@ -115,5 +115,6 @@ ADMIN_OPERATION(leader_transfer, 140, leader_transfer,
     .args = {{"to", ADMIN_STRING, .positional = true, .help = "the voter to become leader"}},
     .columns = {{"leader", "LEADER", ADMIN_TEXT}},
     .wait = "until another node is the leader",
+    .destroys = NOTHING,
     .route = {"POST", "/cluster/leader/transfer", "{leader}"},
     .access = {ADMINISTRATORS_ONLY})

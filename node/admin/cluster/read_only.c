@@ -40,6 +40,7 @@ ADMIN_OPERATION(node_read_only_off, 1626, node_read_only,
     .manual = "runbooks/quorum-loss.md",
     .examples = "mailctl node read-only off\n",
     .columns = READ_ONLY_COLUMNS,
+    .destroys = NOTHING,
     .access = {.flags = RULE_LOCAL})
 
 ADMIN_OPERATION(node_read_only_on, 1627, node_read_only,
@@ -50,4 +51,5 @@ ADMIN_OPERATION(node_read_only_on, 1627, node_read_only,
     .manual = "runbooks/quorum-loss.md",
     .examples = "mailctl node read-only on\n",
     .columns = READ_ONLY_COLUMNS,
+    .destroys = NOTHING,
     .access = {.flags = RULE_LOCAL})

@@ -245,6 +245,7 @@ ADMIN_OPERATION(cluster_restart, 58, restart_start,
              {"allow_outage", ADMIN_BOOL,
               .help = "also restart a node that the cluster cannot do without, such as the only one, once all others are available"}},
     RESTART_TABLE,
+    .destroys = NOTHING,
     .route = {"POST", "/cluster/restart", RESTART_RESULT},
     .access = {.flags = RULE_SENSITIVE})
 
@@ -267,5 +268,6 @@ ADMIN_OPERATION(cluster_restart_cancel, 59, restart_cancel,
     .about = "A node that is already restarting completes that, and no other one begins.",
     .examples = "mailctl cluster restart cancel\n",
     RESTART_TABLE,
+    .destroys = NOTHING,
     .route = {"POST", "/cluster/restart/cancel", RESTART_RESULT},
     .access = {ADMINISTRATORS_ONLY})

@@ -267,11 +267,13 @@ ADMIN_OPERATION(settings_add, 1142, edit_begin,
                 "mailctl settings add journal.of ann@example.org bob@example.org\n",
     .args = {ENTRY_SETTING, {"entries", ADMIN_LIST, REQUIRED, .help = "the words of one or more entries"}},
     .columns = ENTRY_COLUMNS,
+    .destroys = NOTHING,
     .route = {"POST", "/settings/{name}/entries", "{name, entries:[string]}"},
     .access = {.flags = RULE_SENSITIVE})
 
 ADMIN_OPERATION(settings_remove, 1144, edit_begin,
     .name = "settings remove",
+    .destroys = NOTHING,
     .preview = PREVIEW(setting_entries),
     .summary = "Remove entries from a setting that is a list",
     .about = "Keeps the other entries. `mailctl settings add --help` names the settings. The first word of an entry is "

@@ -126,6 +126,7 @@ ADMIN_OPERATION(settings_history, 1146, settings_history,
 
 ADMIN_OPERATION(settings_revert, 1148, settings_revert,
     .name = "settings revert",
+    .destroys = "older mail or records if the setting is a retention period and gets shorter",
     .preview = PREVIEW(setting_revert),
     .summary = "Undo a change of a setting",
     .about = "Restores the value that the setting had before the change, so later changes of that setting are undone too. "

@@ -618,6 +618,7 @@ ADMIN_OPERATION(settings_get, 1130, settings_get,
 
 ADMIN_OPERATION(settings_set, 1140, settings_set,
     .name = "settings set",
+    .destroys = "older mail or records if the setting is a retention period and gets shorter",
     .preview = PREVIEW(setting),
     .summary = "Change a setting on all nodes",
     .about = "Several words are joined with spaces. An empty value restores the default. The value `-` is read from standard input, which keeps passwords "

@@ -215,6 +215,7 @@ ADMIN_OPERATION(node_turn_status, 1630, turn_status,
 ADMIN_OPERATION(node_turn_take, 1631, turn_take,
     .name = "node turn take",
     .zones = ZONE_NEED_ONE,
+    .destroys = NOTHING,
     .summary = "Take the maintenance turn, and drain this node",
     .about = "This is the first step of `merlion-maintain`, which also waits for the turn and moves the shared address. It exits "
              "with 5 while another node has the turn, while it is not safe to stop this one, and while its `maild.conf` or a "
@@ -228,6 +229,7 @@ ADMIN_OPERATION(node_turn_take, 1631, turn_take,
 ADMIN_OPERATION(node_turn_return, 1632, turn_return,
     .name = "node turn return",
     .zones = ZONE_NEED_ONE,
+    .destroys = NOTHING,
     .summary = "Undrain this node, and give up its maintenance turn",
     .about = "This is the last step of `merlion-maintain`. The node must be `ok` for 10 seconds, or in the state that it had before. "
              "Otherwise it keeps the turn, and the exit status is 5. On a node without the turn, it does nothing.",
@@ -237,6 +239,7 @@ ADMIN_OPERATION(node_turn_return, 1632, turn_return,
 ADMIN_OPERATION(node_turn_cancel, 1633, turn_cancel,
     .name = "node turn cancel",
     .zones = ZONE_NEED_ONE,
+    .destroys = NOTHING,
     .summary = "Take the maintenance turn away from its holder",
     .about = "For a node that will not return soon. It stays drained, and its work is not stopped. Other nodes still get the turn "
              "only when it is safe to stop them.",

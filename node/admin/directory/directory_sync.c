@@ -309,6 +309,7 @@ void admin_directory_lockout_clear(struct admin_call *c, admin_handler *then)
 ADMIN_OPERATION(directory_sync, 830, directory_sync,
     .name = "directory sync",
     .zones = ZONE_NEED_ONE,
+    .destroys = NOTHING,
     .preview = PREVIEW(directory_sync),
     .summary = "Sync a domain's users, aliases and groups from its directory now",
     .about = "The leader syncs each directory at its configured interval. This command runs a sync at once, from any "

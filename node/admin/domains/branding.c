@@ -121,5 +121,6 @@ ADMIN_OPERATION(domain_branding, 290, domain_branding,
              {"logo_file", ADMIN_STRING, .empty_ok = true, .help = "a PNG or JPEG image of up to 64 KiB"},
              {"logo", ADMIN_STRING, .inner = true, .empty_ok = true, .help = "the PNG or JPEG image, in base64"}},
     .columns = {{"name", "DOMAIN", ADMIN_TEXT}, {"company", "COMPANY", ADMIN_TEXT}, {"has_logo", "LOGO", ADMIN_TEXT}},
+    .destroys = NOTHING,
     .route = {"PATCH", "/domains/{name}/branding", "{name, company:string|null, has_logo:bool}"},
     .access = {.roles = DOMAIN_ADMIN, .lookers = AUDITOR, BY_NAME, .free = "company logo_file logo"})

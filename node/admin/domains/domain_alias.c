@@ -170,6 +170,7 @@ ADMIN_OPERATION(domain_alias_add, 330, domain_alias_add,
     .examples = "mailctl domain alias add example.net example.org\nmailctl domain dns example.net\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the alias"},
              {"domain", ADMIN_STRING, REQUIRED, .help = "the local domain that it stands for"}},
+    .destroys = NOTHING,
     .done = "Mail for %s is now accepted.\n",
     .route = {"POST", "/domain-aliases", "{name, domain}"},
     .access = {ADMINISTRATORS_ONLY})
@@ -189,6 +190,7 @@ ADMIN_OPERATION(domain_alias_list, 340, domain_alias_list,
 
 ADMIN_OPERATION(domain_alias_remove, 350, domain_alias_remove,
     .name = "domain alias remove",
+    .destroys = "the DKIM keys of the domain alias",
     .preview = PREVIEW(domain_alias_removal),
     .summary = "Remove a domain alias and its DKIM keys",
     .about = "Users and their mail are not affected. Aliases, catch-alls, forwards, settings and Sieve redirects that "

@@ -192,6 +192,7 @@ static void domain_rename(struct admin_call *c)
 
 ADMIN_OPERATION(domain_rename, 320, domain_rename,
     .name = "domain rename",
+    .destroys = NOTHING,
     .preview = PREVIEW(rename),
     .summary = "Change a domain's name, with all its users and aliases",
     .about = "The new name must be free, or an alias of this domain. The old name becomes a domain alias. The "

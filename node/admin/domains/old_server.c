@@ -105,6 +105,7 @@ ADMIN_OPERATION(domain_old_server, 310, old_server_set,
              {"server", ADMIN_STRING, REQUIRED, .help = "host name or IP address, optionally with :PORT; or none"},
              {"tls", ADMIN_STRING, .choices = "may none require verify wrapped",
               .help = "as tls= in queue.routes (default: may)"}},
+    .destroys = NOTHING,
     .done = "Set the old server of %s.\n",
     .route = {"PUT", "/domains/{name}/old-server", "{name}"},
     .access = {.flags = RULE_SENSITIVE})

@@ -358,6 +358,7 @@ ADMIN_OPERATION(domain_reports, 300, domain_reports,
                 {"since_ms", "SINCE", ADMIN_TIME},
                 {"duplicates", "DUPLICATES", ADMIN_NUMBER},
                 {"unauthenticated", "UNAUTHENTICATED", ADMIN_NUMBER}},
+    .destroys = NOTHING,
     .route = {"GET", "/domains/{name}/reports",
               "{domain, address, since_ms:int, until_ms:int|null, complete:bool, dmarc:{reports:int, " DMARC_FIELDS "}, "
               "tls:{reports:int, sessions:int, passed:int, failed:int}, duplicates:int, unauthenticated:int, "

@@ -305,5 +305,6 @@ ADMIN_OPERATION(user_secured_restore, 477, secured_restore,
     .args = {ADDRESS_ARG, {"items", ADMIN_LIST, REQUIRED, .help = "items from `mailctl user secured list`"}},
     .rows = "items",
     .columns = ITEM_COLUMNS,
+    .destroys = NOTHING,
     .route = {"POST", "/users/{address}/secured-items/restore", ITEMS_RESULT},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, .flags = RULE_SENSITIVE, BY_ADDRESS, .free = "items"})

@@ -69,6 +69,7 @@ ADMIN_COROUTINE(user_remove)
 
 ADMIN_OPERATION(user_remove, 430, user_remove,
     .name = "user remove",
+    .destroys = "the user's mail",
     .preview = PREVIEW(user_removal),
     .summary = "Remove a user and all their mail",
     .about =

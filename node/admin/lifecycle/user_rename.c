@@ -328,6 +328,7 @@ ADMIN_COROUTINE(user_rename)
 
 ADMIN_OPERATION(user_rename, 360, user_rename,
     .name = "user rename",
+    .destroys = NOTHING,
     .preview = PREVIEW(rename),
     .summary = "Change a user's address",
     .about = "Takes effect at once, also into another local domain. Mail, UIDs, password, shares, rules and a legal hold "

@@ -225,6 +225,7 @@ ADMIN_OPERATION(domain_networks, 180, networks,
     .examples = "mailctl domain networks example.org --all 192.0.2.0/24,2001:db8::/48 --web any\n"
                 "mailctl domain networks example.org\n",
     .args = {{"name", ADMIN_STRING, REQUIRED, .idn = true, .help = "the domain"}, NETWORKS_ARGS},
+    .destroys = NOTHING,
     .route = {"PATCH", "/domains/{name}/networks", "{name, " NETWORKS_FIELDS "}"},
     .access = {.lookers = DOMAIN_ADMIN | AUDITOR, BY_NAME})
 
@@ -236,6 +237,7 @@ ADMIN_OPERATION(user_networks, 390, networks,
     .examples = "mailctl user networks scanner@example.org --all none --submission 192.0.2.7\n"
                 "mailctl user networks ann@example.org --imap default\nmailctl user networks ann@example.org\n",
     .args = {ADDRESS_ARG, NETWORKS_ARGS},
+    .destroys = NOTHING,
     .route = {"PATCH", "/users/{address}/networks", "{address, " NETWORKS_FIELDS "}"},
     .access = {.roles = DOMAIN_ADMIN, .lookers = HELPDESK | AUDITOR, BY_ADDRESS,
                .free = "all imap pop3 submission managesieve jmap dav web"})

@@ -252,5 +252,6 @@ ADMIN_OPERATION(session_kick, 970, kick,
     .head = {{"total", "ENDED", ADMIN_NUMBER}, {"silent", "NO ANSWER FROM", ADMIN_JOINED}},
     .rows = "sessions",
     .columns = SESSION_COLUMNS,
+    .destroys = NOTHING,
     .route = {"DELETE", "/client-sessions/{who}", SESSIONS_RESULT},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, ARGS(ARG("who", SESSION))})

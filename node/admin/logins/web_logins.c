@@ -198,6 +198,7 @@ ADMIN_OPERATION(user_web_login_remove, 640, web_login_remove,
     .args = {ADDRESS_ARG,
              {"id", ADMIN_STRING, .positional = true, .help = "the login to end (default: all)"}},
     .columns = {{"address", "USER", ADMIN_TEXT}, {"removed", "ENDED", ADMIN_NUMBER}},
+    .destroys = NOTHING,
     .route = {"DELETE", "/users/{address}/web-logins", "{address, removed:int}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_ADDRESS, .free = "id"})
 

@@ -150,6 +150,8 @@ ADMIN_OPERATION(import, 1490, import,
                 {"waiting", "LEFT FOR --last", ADMIN_NUMBER},
                 {"skipped", "SKIPPED", ADMIN_NUMBER},
                 {"error", "TROUBLE", ADMIN_TEXT}},
+    .destroys = "the mail that the source has deleted since the last import",
+    .undo = "undelete",
     .access = {.flags = RULE_LOCAL})
 
 #define ITEM_IMPORT_ABOUT \
@@ -184,6 +186,8 @@ ADMIN_OPERATION(import, 1490, import,
 
 ADMIN_OPERATION(calendar_import, 1498, import,
     .name = "calendar import",
+    .destroys = "the changes that were made to the items on this cluster",
+    .destroys_with = "overwrite",
     .summary = "Import events and tasks from files or a server",
     .about = "FROM is an .ics file, or a directory or ZIP archive of them, such as Google's Takeout. Items go into the "
              "calendar that the file names, or else the default one. Nobody is invited.\n\n" ITEM_IMPORT_ABOUT,
@@ -193,6 +197,8 @@ ADMIN_OPERATION(calendar_import, 1498, import,
 
 ADMIN_OPERATION(contacts_import, 1499, import,
     .name = "contacts import",
+    .destroys = "the changes that were made to the contacts on this cluster",
+    .destroys_with = "overwrite",
     .summary = "Import contacts from files or a server",
     .about = "FROM is a .vcf file (vCard 2.1, 3 or 4), Outlook's or Google's CSV, or a directory or ZIP archive of them, "
              "such as Google's Takeout.\n\n" ITEM_IMPORT_ABOUT,

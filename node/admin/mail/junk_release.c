@@ -121,6 +121,7 @@ ADMIN_OPERATION(junk_release, 1526, junk_release,
     .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
              {"uid", ADMIN_COUNT, REQUIRED, .help = "the message's UID, from `mailctl junk list`"},
              {"mailbox", ADMIN_STRING, .help = "the name of the Junk folder, if the user has several"}},
+    .destroys = NOTHING,
     .done = "Moved the message to the INBOX of %s.\n",
     .route = {"POST", "/users/{user}/junk/release", "{user, mailbox, uid:int}"},
     .access = {.roles = DOMAIN_ADMIN | HELPDESK, BY_USER, .free = "uid mailbox"})

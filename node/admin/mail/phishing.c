@@ -322,5 +322,6 @@ ADMIN_OPERATION(phishing_report, 1534, phishing_report,
              {"shared", ADMIN_STRING, .idn = true, .help = "the address of the shared mailbox that has the message"},
              {"undo", ADMIN_BOOL, .help = "restore the event instead; the report stays listed"}},
     .columns = {{"listed", "LISTED", ADMIN_TEXT}, {"events", "EVENTS", ADMIN_NUMBER}},
+    .destroys = NOTHING,
     .route = {"POST", "/users/{user}/phishing-reports", "{listed:bool, events:int}"},
     .access = {.roles = USER, BY_USER, .free = "id shared undo"})

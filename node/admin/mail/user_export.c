@@ -442,6 +442,7 @@ ADMIN_OPERATION(user_export, 540, user_export,
                 {"scripts", "SIEVE SCRIPTS", ADMIN_NUMBER},
                 {"calendar_items", "CALENDAR ITEMS", ADMIN_NUMBER},
                 {"contacts", "CONTACTS", ADMIN_NUMBER}},
+    .destroys = NOTHING,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE | RULE_CONTENT, BY_ADDRESS,
                .free = "dir step error sent account ticket id uid end offset after"})
 
@@ -472,6 +473,7 @@ ADMIN_OPERATION(user_export, 540, user_export,
 
 ADMIN_OPERATION(calendar_export, 1498, item_export,
     .name = "calendar export",
+    .destroys = NOTHING,
     .summary = "Write events and tasks to .ics files",
     .about = "TO is one .ics file for everything, or a directory that gets `calendars/NAME.ics` for each of the user's own "
              "calendars. Private events are included.\n\n" ITEM_EXPORT_ABOUT,
@@ -480,6 +482,7 @@ ADMIN_OPERATION(calendar_export, 1498, item_export,
 
 ADMIN_OPERATION(contacts_export, 1499, item_export,
     .name = "contacts export",
+    .destroys = NOTHING,
     .summary = "Write contacts to .vcf or CSV files",
     .about = "TO is one .vcf or .csv file for everything, or a directory that gets `addressbooks/NAME.vcf` for each of the "
              "user's own address books. CSV has no photos, groups or unusual fields.\n\n" ITEM_EXPORT_ABOUT,

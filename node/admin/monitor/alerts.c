@@ -152,6 +152,7 @@ ADMIN_OPERATION(alert_test, 57, alert_test,
     .columns = {{"name", "CHANNEL", ADMIN_TEXT}, {"kind", "KIND", ADMIN_TEXT}, {"result", "RESULT", ADMIN_TEXT},
                 {"error", "ERROR", ADMIN_TEXT}},
     .fails_if = "failed",
+    .destroys = NOTHING,
     .route = {"POST", "/alerts/test", "{node, failed:int, channels:[{name, kind, result, error:string|null}]}"},
     .access = {ADMINISTRATORS_ONLY})
 
@@ -166,5 +167,6 @@ ADMIN_OPERATION(alert_silence, 58, alert_silence_set,
     .args = {{"duration", ADMIN_STRING, REQUIRED, .duration = true, .help = "such as 30m or 2h, up to 7d; 0 ends the silence"},
              {"all", ADMIN_BOOL, .help = "also hold back critical alerts, for a planned outage"}},
     .columns = {{"silenced_until_ms", "SILENCED UNTIL", ADMIN_TIME}},
+    .destroys = NOTHING,
     .route = {"PUT", "/alerts/silence", "{silenced_until_ms:int|null}"},
     .access = {.flags = RULE_SENSITIVE})

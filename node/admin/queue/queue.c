@@ -470,6 +470,7 @@ ADMIN_OPERATION(queue_flush, 1200, control_start,
     .examples = "mailctl queue flush\nmailctl queue flush example.com\n",
     .args = {{"domain", ADMIN_STRING, .positional = true, .idn = true, .help = "only this destination domain"}},
     .columns = QUEUE_CHANGED,
+    .destroys = NOTHING,
     .route = {"POST", "/queue/flush", "{messages:int}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = "domain"})
 
@@ -484,6 +485,7 @@ ADMIN_OPERATION(queue_hold, 1210, queue_control,
     .examples = "mailctl queue hold 1042 1043\nmailctl queue hold --sender ann@example.org\n",
     .args = QUEUE_CHOICE,
     .columns = QUEUE_CHANGED,
+    .destroys = NOTHING,
     .route = {"POST", "/queue/hold", "{messages:int}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " all"})
 
@@ -498,6 +500,7 @@ ADMIN_OPERATION(queue_release, 1220, queue_control,
     .examples = "mailctl queue release 1042\nmailctl queue release --quarantined --sender list@example.com\nmailctl queue release --all\n",
     .args = QUEUE_CHOICE,
     .columns = QUEUE_CHANGED,
+    .destroys = NOTHING,
     .route = {"POST", "/queue/release", "{messages:int}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " all"})
 
@@ -510,12 +513,14 @@ ADMIN_OPERATION(queue_retry, 1230, queue_control,
     .examples = "mailctl queue retry 1042\nmailctl queue retry --domain example.com\n",
     .args = QUEUE_CHOICE,
     .columns = QUEUE_CHANGED,
+    .destroys = NOTHING,
     .route = {"POST", "/queue/retry", "{messages:int}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, .free = QUEUE_CHOICE_NAMES " all"})
 
 ADMIN_OPERATION(queue_cancel, 1240, queue_control,
     .name = "queue cancel",
     .audit = AUDIT_FIRST,
+    .destroys = "the queued messages",
     .preview = PREVIEW(queue_cancel),
     .summary = "Delete messages from the queue, without a bounce",
     .about = "The messages are permanently deleted, and their senders are not notified. A message whose delivery is "

@@ -200,6 +200,7 @@ static void role_list(struct admin_call *c)
 ADMIN_OPERATION(role_grant, 1050, role_grant,
     .name = "role grant",
     .barrier = BARRIER_REQUIRED,
+    .destroys = "the API tokens that exceed the new role",
     .preview = PREVIEW(role_change),
     .summary = "Give a user a role in the admin console",
     .about = "A user has one role; this command replaces the previous one, also in logins that are open. If the role "
@@ -223,6 +224,7 @@ ADMIN_OPERATION(role_revoke, 1060, role_revoke,
     .barrier = BARRIER_REQUIRED,
     .format = 3,
     .zones = ZONE_NEED_ONE,
+    .destroys = "the user's personal API tokens",
     .preview = PREVIEW(role_removal),
     .summary = "Take a user's role away",
     .about = "The user keeps self-service. Their personal API tokens are revoked, and do not return with a new "

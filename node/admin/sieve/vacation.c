@@ -278,6 +278,7 @@ ADMIN_OPERATION(user_vacation, 680, user_vacation,
                 {"until", "UNTIL", ADMIN_LAST_DAY},
                 {"interval", "INTERVAL", ADMIN_TEXT},
                 {"subject", "SUBJECT", ADMIN_TEXT}},
+    .destroys = NOTHING,
     .route = {"POST", "/users/{address}/vacation",
               "{address, id?:int, state, from:string|null, until:string|null, interval:string|null, "
               "subject:string|null, text:string|null, set_by:string|null}"},

@@ -229,6 +229,8 @@ ADMIN_OPERATION(backup_run, 1252, run_synced,
     .args = {BACKUP_FOLDER, BACKUP_RUN_ARGS, BACKUP_DIRECTORY_ARGS,
              {"drill", ADMIN_BOOL, .help = "then run `mailctl backup drill`; the exit status is 1 if that fails"}},
     .columns = BACKUP_RUN_COLUMNS("METADATA"),
+    .destroys = "the older restore points",
+    .destroys_with = "keep",
     .access = {.flags = RULE_LOCAL})
 
 ADMIN_OPERATION(backup, 1250, run_synced,
@@ -240,6 +242,8 @@ ADMIN_OPERATION(backup, 1250, run_synced,
     .examples = "mailctl backup /var/lib/merlion-backup --keep 14\n",
     .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"}, BACKUP_DIRECTORY_ARGS, BACKUP_RUN_ARGS},
     .columns = BACKUP_RUN_COLUMNS("STATE"),
+    .destroys = "the older restore points",
+    .destroys_with = "keep",
     .access = {.flags = RULE_LOCAL})
 
 /* Result: {points:[{point, messages, cold, lost, state_bytes, damaged}]}, with null where a point's manifest is corrupt. */
@@ -296,6 +300,7 @@ ADMIN_OPERATION(storage_backup_run, 1430, run,
     .examples = "mailctl storage backup run\n",
     .args = {BACKUP_RUN_ARGS},
     .columns = BACKUP_RUN_COLUMNS("METADATA"),
+    .destroys = NOTHING,
     .access = {.flags = RULE_LOCAL})
 
 ADMIN_OPERATION(storage_backup_list, 1440, read_begin,

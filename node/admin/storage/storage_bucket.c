@@ -298,6 +298,7 @@ ADMIN_OPERATION(storage_set, 1300, set_begin,
                 {"bucket", "BUCKET", ADMIN_TEXT},
                 {"prefix", "PREFIX", ADMIN_TEXT},
                 {"enabled", "TIERING", ADMIN_TEXT}},
+    .destroys = NOTHING,
     .route = {"PATCH", "/storage", "{" BUCKET_FIELDS "}"},
     .access = {.flags = RULE_SENSITIVE})
 
@@ -319,6 +320,7 @@ ADMIN_OPERATION(storage_test, 1320, test_begin,
                 {"result", "RESULT", ADMIN_TEXT},
                 {"ms", "MS", ADMIN_NUMBER},
                 {"detail", "DETAIL", ADMIN_TEXT}},
+    .destroys = NOTHING,
     .route = {"POST", "/storage/test",
               "{endpoint, region, bucket, passed:bool, ranges_ignored:bool, steps:[{step, result, ms:int, detail}]}"},
     .access = {ADMINISTRATORS_ONLY})

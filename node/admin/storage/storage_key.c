@@ -149,6 +149,7 @@ ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
              "the output of `--json`, whose `text` has the keys, before it replaces an earlier export.",
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage key export > storage.key\n",
+    .destroys = NOTHING,
     .done = "",
     .route = {"POST", "/storage/keys/export", "{keys:int, key, text, complete:bool}"},
     .access = {.flags = RULE_SENSITIVE})
@@ -164,6 +165,7 @@ ADMIN_OPERATION(storage_key_import, 1390, key_import_begin,
     .args = {{"key_file", ADMIN_STRING, .help = "the output of mailctl storage key export"},
              {"key", ADMIN_STRING, .inner = true, .help = "the contents of --key-file"}},
     .columns = {{"keys", "KEYS", ADMIN_NUMBER}, {"key", "IN USE", ADMIN_TEXT}},
+    .destroys = NOTHING,
     .route = {"POST", "/storage/keys/import", "{keys:int, key}"},
     .access = {.flags = RULE_SENSITIVE})
 
@@ -178,6 +180,7 @@ ADMIN_OPERATION(storage_key_rotate, 1400, key_rotate_begin,
     .manual = "guide/object-storage.md",
     .examples = "mailctl storage key rotate\n",
     .columns = {{"keys", "KEYS", ADMIN_NUMBER}, {"key", "IN USE", ADMIN_TEXT}},
+    .destroys = NOTHING,
     .done = "Earlier exports lack the new key. Export again now: mailctl storage key export\n",
     .route = {"POST", "/storage/keys/rotate", "{keys:int, key}"},
     .access = {.flags = RULE_SENSITIVE})

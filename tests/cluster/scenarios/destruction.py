@@ -124,7 +124,7 @@ def deleted_at_source(node, user, copy, follow):
     source = FaultyImap({"INBOX": {1: None, 2: None}}, uidnext=3)
     try:
         copy(source.url)
-        wait_for(lambda: len(stored(node, user)) == len(MAIL), 60, "the mail is not copied")
+        wait_for(lambda: len(stored(node, user)[1]) == len(MAIL), 60, "the mail is not copied")
         source.mailboxes["INBOX"].clear()
         follow(source.url)
     finally:
@@ -159,8 +159,7 @@ RECIPES = {"expire set": expired, "expire run": expired, "expire remove": expire
 
 
 def messages_of(node, user):
-    shown = node.ctl("--json", "user", "show", user, ok=False)
-    return 0 if shown.returncode else ask(node, "user", "show", user)["messages"]
+    return 0 if node.ctl("user", "show", user, ok=False).returncode else ask(node, "user", "show", user)["messages"]
 
 
 def the_others_are_undone(node, operations):
@@ -170,9 +169,7 @@ def the_others_are_undone(node, operations):
         arguments = RECIPES[command](node, user)
         check(messages_of(node, user) == 0, f"{command} has destroyed nothing")
         node.ctl(*undo.split(), *arguments)
-        c = Imap(node, user)
-        texts = sorted(c.fetch_all("INBOX").values())
-        c.logout()
+        texts = sorted(stored(node, user)[1].values())
         check(texts == MAIL, f"{undo} has not undone {command}: {texts}")
 
 
