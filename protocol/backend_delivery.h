@@ -94,6 +94,8 @@ struct delivery_target {
     bool refusable;      /* the session can refuse the message for this account alone */
     bool needs_original; /* its copy gets an X-Original-To field for each of its addresses */
     bool junk;           /* for this account, though not for all */
+    uint8_t
+        dropped; /* not 0: the enum sender_outcome for which it is only retained as discarded mail. `address` is NULL */
     struct impostor_mark impostor;
     char *rejection; /* result, if refusable: a script rejected it with this reply text. The session frees it */
 

@@ -64,6 +64,7 @@ struct sender_screening {
     size_t recipient_n;
     size_t recipient_at, account_at; /* the backend's position, initially zero */
     int status;                      /* result */
+    bool retains;                    /* result: the backend supports delivery_target.dropped */
     struct buf *marked;              /* result: a struct marked_account for each copy with edits_header */
 };
 

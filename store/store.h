@@ -271,7 +271,8 @@ struct store_account {
     uint64_t
         own_messages; /* as that was set for this one: 0: no limit of its own, STORE_AS_ALL: as the setting quota.messages says */
     int64_t created_ms;
-    uint64_t kept_bytes, kept_messages; /* deleted mail that can be had back */
+    uint64_t kept_bytes, kept_messages;           /* deleted mail that can be had back */
+    uint64_t discarded_bytes, discarded_messages; /* the part of it that was never in a mailbox (kept_is_discarded) */
     uint64_t inbox;
     bool held;     /* nothing of it goes */
     int keep_days; /* that deleted mail stays, or STORE_KEEP_AS_ALL */
@@ -486,6 +487,23 @@ enum {
 void store_note_each(struct store_view *v, uint64_t mailbox, enum annotation kind,
                      bool (*each)(void *arg, struct slice name, struct slice value), void *arg);
 
+/* Why a message is retained. Earlier formats than 8 have only the first. */
+enum kept_reason : uint8_t {
+    KEPT_DELETED,
+    KEPT_PURGED,    /* a purge removed it from its mailbox */
+    KEPT_FILTERED,  /* the user's script discarded it, or rejected it after it was accepted */
+    KEPT_BLOCKED,   /* its sender is blocked, and other recipients took it */
+    KEPT_POLICY,    /* an administrator's script dropped it, or a list did not admit its sender */
+    KEPT_FORWARDED, /* only under legal hold: it was passed on without a copy */
+    KEPT_BOUNCED,   /* only under legal hold: it expired while the account was full */
+    KEPT_REASONS
+};
+/* Discarded mail was never in a mailbox. It is evicted before deleted mail, and restored only by choice. */
+static inline bool kept_is_discarded(enum kept_reason reason)
+{
+    return reason >= KEPT_FILTERED;
+}
+
 /* Deleted mail that can be had back. */
 struct store_kept {
     uint64_t modseq; /* with uid what merlion.Kept names it by */
@@ -496,6 +514,8 @@ struct store_kept {
     uint32_t flags;
     int64_t internal_ms;
     uint64_t size, email_id;
+    enum kept_reason reason;
+    uint64_t purge; /* not 0: the purge that removed or marked it. Only an Undelete of that purge changes it */
 };
 /* From the one behind *after on (0: from the first), the oldest first, or the newest. */
 void store_kept_each(struct store_view *v, const struct store_account *a, const struct store_kept *after, bool newest,

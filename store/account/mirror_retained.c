@@ -1,6 +1,7 @@
 /* Mirrors an account's retained mail, newest first (mail_mirror.h). A value is the record, with the numeric EMAILID in place of the
  * content. The mailbox is the item's extra, because it may be gone. */
 #include "store/account/mail_mirror.h"
+#include "store/safe_defaults.h"
 #include "store/tables/email_schema.h"
 
 enum { KEY_SIZE = 12 };
@@ -66,7 +67,7 @@ static void retained_remove(const struct mirror_place *p, struct slice key)
     struct slice row = mirror_row_key(&k, key_u64(&k, a->r.inbox), key);
     if (!batch_get(p->store, TABLE_KEPT, row, &value) || !record_kept_read(value, &r))
         return;
-    kept_del(p->store, a, row, r.size);
+    kept_del(p->store, a, row, &r);
     batch_content_unref(p->store, r.email_id, 1);
 }
 
@@ -76,7 +77,8 @@ static bool row_read(const struct mirror_place *p, const struct mirror_item *ite
     uint64_t modseq = item->key.n == KEY_SIZE ? ~get_be64(item->key.p) : 0;
     return modseq > 0 && modseq <= p->modseq && item->extra.n == 8 && item->content &&
            record_kept_read(item->value, r) && r->size == item->body.size && r->flags <= MIRROR_FLAGS &&
-           r->use <= USE_LAST && mirror_time_valid(r->time_ms) && r->numeric_id == (r->email_id != 0) &&
+           (p->store->st.format >= STORE_FORMAT_SAFE_DEFAULTS || (!r->reason && !r->purge)) && r->use <= USE_LAST &&
+           mirror_time_valid(r->time_ms) && r->numeric_id == (r->email_id != 0) &&
            mirror_keywords_valid(r->keywords, &keywords) &&
            mailbox_name_check(&p->store->command_arena, p->store->st.format, r->name, &r->name);
 }

@@ -2,6 +2,7 @@
 #include "store/apply/ownership_state.h"
 #include "store/apply/mirror_state.h"
 #include "store/apply/rename_state.h"
+#include "store/safe_defaults.h"
 #include "store/tables/global_id_schema.h"
 
 #include <stdio.h>
@@ -14,7 +15,10 @@
  *                            └─────► Upkeep: too old, or too much: gone, and the reference with it
  *
  * Table oldest says which account to look at next: it stands there with a time before which it has expunged nothing that is
- * still here. An account on hold does not stand there. */
+ * still here. An account on hold does not stand there.
+ *
+ * Discarded mail (kept_is_discarded) has rows among the others, and expires like them. It only uses the space that deleted mail
+ * leaves: when the account's limit is exceeded or the disks are full, it is evicted first. */
 
 /* What a message takes in the state itself, about: so many tiny ones are a lot, too. Of a message's keywords so many octets are kept. */
 enum { KEPT_WEIGHT = 1024, KEPT_KEYWORDS = 640 };
@@ -49,6 +53,19 @@ static void listed_set(struct store *s, const struct account *a, bool on)
     }
 }
 
+static void discarding_set(struct store *s, const struct account *a, bool on)
+{
+    struct key k;
+    if (a->r.held || a->usage.discarded_messages == 0)
+        return;
+    struct buf *b = batch_value(s);
+    record_empty_write(b);
+    if (on)
+        batch_insert(s, TABLE_OLDEST, key_discarding(&k, a->r.inbox), buf_slice(b));
+    else
+        batch_del(s, TABLE_OLDEST, key_discarding(&k, a->r.inbox));
+}
+
 static uint32_t days_of(struct store *s, const struct account *a)
 {
     return has_own(a) ? a->r.keep_days : days_of_all(s);
@@ -73,9 +90,21 @@ void kept_quota_set(struct store *s, struct account *a, uint64_t quota)
     a->r.quota = quota;
 }
 
-uint64_t kept_weight(const struct account *a)
+static uint64_t total_weight(const struct account *a)
 {
     return a->usage.kept_bytes + a->usage.kept_messages * KEPT_WEIGHT;
+}
+
+uint64_t kept_weight(const struct account *a)
+{
+    return total_weight(a) - a->usage.discarded_bytes - a->usage.discarded_messages * KEPT_WEIGHT;
+}
+
+/* As is_over, but discarded mail counts too. */
+static bool is_crowded(struct store *s, const struct account *a, unsigned times)
+{
+    uint64_t max = kept_max(s, a);
+    return max && !a->r.held && total_weight(a) / times > max;
 }
 
 static bool is_over(struct store *s, const struct account *a, unsigned times)
@@ -86,7 +115,7 @@ static bool is_over(struct store *s, const struct account *a, unsigned times)
 
 void kept_trim(struct store *s, const struct account *a)
 {
-    if (is_over(s, a, 1))
+    if (is_crowded(s, a, 1))
         chore_add(s, CHORE_TRIM, a->r.inbox);
 }
 
@@ -141,10 +170,41 @@ void kept_add(struct store *s, struct account *a, const struct leaving *from, co
                                   .email_id = msg->email_id,
                                   .name = from->r->name,
                                   .keywords = keyword_names(s, from->r, &msg->keywords),
-                                  .numeric_id = msg->numeric_id || msg->save_ms < batch_numeric_until(s, a->id)};
+                                  .numeric_id = msg->numeric_id || msg->save_ms < batch_numeric_until(s, a->id),
+                                  .reason = from->purge ? KEPT_PURGED : KEPT_DELETED,
+                                  .purge = from->purge};
     kept_insert(s, a, key_kept(&k, a->r.inbox, kept_modseq(s, a, from->modseq, msg->uid), msg->uid), &r);
     if (from->modseq != s->modseq)
         kept_edit_record(s, a);
+}
+
+bool kept_discard(struct store *s, struct account *a, struct kept_record r)
+{
+    struct key k;
+    struct slice v;
+    if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS ||
+        (!a->r.held && (r.reason >= KEPT_FORWARDED || days_of(s, a) == 0 || is_crowded(s, a, 2))))
+        return false;
+    uint32_t uid =
+        UINT32_MAX - 1; /* it never had one. Redirects can bring an account several messages in one command */
+    while (batch_get(s, TABLE_KEPT, key_kept(&k, a->r.inbox, s->modseq, uid), &v))
+        uid--;
+    r.time_ms = s->st.time_ms;
+    kept_insert(s, a, key_kept(&k, a->r.inbox, s->modseq, uid), &r);
+    kept_trim(s, a);
+    return true;
+}
+
+static void discarded_add(struct store *s, struct account *a, uint64_t modseq, uint64_t size)
+{
+    a->usage.discarded_bytes += size;
+    bool is_first = a->usage.discarded_messages++ == 0;
+    if (is_first)
+        discarding_set(s, a, true);
+    if (is_first || modseq <= a->usage.discarded_modseq) {
+        a->usage.discarded_modseq = modseq;
+        a->usage.discarded_uid = 0;
+    }
 }
 
 void kept_insert(struct store *s, struct account *a, struct slice key, const struct kept_record *r)
@@ -157,6 +217,8 @@ void kept_insert(struct store *s, struct account *a, struct slice key, const str
         listed_set(s, a, false);
     a->usage.kept_bytes += r->size;
     a->usage.kept_messages++;
+    if (kept_is_discarded(r->reason))
+        discarded_add(s, a, ~get_be64(key.p + 8), r->size);
     a->usage_dirty = true;
     if (oldest) {
         a->usage.kept_since_ms = r->time_ms;
@@ -178,21 +240,28 @@ void kept_edit_record(struct store *s, const struct account *a)
 
 /* ---- out ---- */
 
-void kept_del(struct store *s, struct account *a, struct slice key, uint64_t size)
+void kept_del(struct store *s, struct account *a, struct slice key, const struct kept_record *r)
 {
     batch_del(s, TABLE_KEPT, key);
     if (a->usage.kept_messages == 1)
         listed_set(s, a, false);
-    a->usage.kept_bytes -= size;
+    a->usage.kept_bytes -= r->size;
     a->usage.kept_messages--;
     a->usage_dirty = true;
+    if (!kept_is_discarded(r->reason))
+        return;
+    if (a->usage.discarded_messages == 1)
+        discarding_set(s, a, false);
+    a->usage.discarded_bytes -= r->size;
+    a->usage.discarded_messages--;
 }
 
-/* The account's oldest row; false: it has none. What it names lies in the map. */
-static bool oldest_get(struct store *s, uint64_t inbox, struct key *k, struct slice *key_r, struct kept_record *r)
+/* The account's oldest row after that MODSEQ and UID; false: it has none. What it names lies in the map. */
+static bool next_get(struct store *s, uint64_t inbox, uint64_t modseq, uint32_t uid, struct key *k, struct slice *key_r,
+                     struct kept_record *r)
 {
     struct slice key, v;
-    if (!batch_before(s, TABLE_KEPT, key_kept(k, inbox, 0, 0), &key, &v) || get_be64(key.p) != inbox)
+    if (!batch_before(s, TABLE_KEPT, key_kept(k, inbox, modseq, uid), &key, &v) || get_be64(key.p) != inbox)
         return false;
     if (!record_kept_read(v, r)) {
         batch_fail(s, ERR_CORRUPT, "kept", 0);
@@ -211,10 +280,10 @@ static void account_purge_kept(struct store *s, struct account *a, int64_t befor
     struct kept_record r;
     unsigned had = *left;
     bool found;
-    while ((found = oldest_get(s, a->r.inbox, &k, &key, &r)) && *left > 0 &&
+    while ((found = next_get(s, a->r.inbox, 0, 0, &k, &key, &r)) && *left > 0 &&
            (r.time_ms < before_ms || is_over(s, a, 1))) {
         --*left;
-        kept_del(s, a, key, r.size);
+        kept_del(s, a, key, &r);
         batch_content_unref(s, r.email_id, 1);
     }
     if (found) {
@@ -226,14 +295,41 @@ static void account_purge_kept(struct store *s, struct account *a, int64_t befor
     *left -= *left == had;
 }
 
+/* The oldest first, while the account exceeds its limit, or all of it. Each row of deleted mail on the way is passed only once. */
+static void discarded_evict(struct store *s, struct account *a, bool all, unsigned *left)
+{
+    struct usage_record *u = &a->usage;
+    struct key k;
+    struct slice key;
+    struct kept_record r;
+    uint64_t had = u->discarded_messages;
+    for (; *left > 0 && u->discarded_messages > 0 && (all || is_crowded(s, a, 1)); --*left) {
+        if (!next_get(s, a->r.inbox, u->discarded_modseq, u->discarded_uid, &k, &key, &r)) {
+            batch_fail(s, ERR_CORRUPT, "kept", 0);
+            return;
+        }
+        u->discarded_modseq = ~get_be64(key.p + 8);
+        u->discarded_uid = ~get_be32(key.p + 16);
+        a->usage_dirty = true;
+        if (kept_is_discarded(r.reason)) {
+            kept_del(s, a, key, &r);
+            batch_content_unref(s, r.email_id, 1);
+        }
+    }
+    if (u->discarded_messages < had)
+        kept_edit_record(s, a);
+}
+
 void kept_trim_step(struct store *s, uint64_t inbox)
 {
     struct mailbox *m = batch_mailbox(s, inbox);
     struct account *a = m && account_is_writable(s, m->r.account) ? batch_account(s, m->r.account) : NULL;
     unsigned left = s->step;
-    if (a && is_over(s, a, 1))
+    if (a)
+        discarded_evict(s, a, false, &left);
+    if (a && left > 0 && is_over(s, a, 1))
         account_purge_kept(s, a, INT64_MIN, &left);
-    if (!a || !is_over(s, a, 1))
+    if (!a || !is_crowded(s, a, 1))
         chore_done(s, CHORE_TRIM, inbox);
 }
 
@@ -242,7 +338,7 @@ void kept_forget_step(struct store *s, uint64_t inbox)
     struct key k;
     struct slice key;
     struct kept_record r;
-    for (unsigned left = s->step; oldest_get(s, inbox, &k, &key, &r); left--) {
+    for (unsigned left = s->step; next_get(s, inbox, 0, 0, &k, &key, &r); left--) {
         if (left == 0)
             return;
         batch_del(s, TABLE_KEPT, key);
@@ -263,9 +359,14 @@ static struct account *account_due(struct store *s, struct due_scan *scan, int64
     return m ? batch_account(s, m->r.account) : NULL;
 }
 
-/* Before its time, as space is short: what is about as old as the oldest of all. Days that are an account's own come last. */
+/* Before its time, as space is short: all discarded mail, then what is about as old as the oldest of all. Days that are an account's own come last. */
 static void purge_early(struct store *s, struct due_scan *common, struct due_scan *own, unsigned *left)
 {
+    struct key k;
+    struct due_scan discarding;
+    batch_due_scan(s, TABLE_OLDEST, slice_first(key_discarding(&k, 0), 1), &discarding);
+    for (struct account *a; *left > 0 && !s->failed && (a = account_due(s, &discarding, INT64_MAX));)
+        discarded_evict(s, a, true, left);
     while (*left > 0 && !s->failed) {
         struct account *a = account_due(s, common, INT64_MAX);
         if (!a)
@@ -298,16 +399,19 @@ bool kept_purge(struct store *s, bool early)
 void kept_account_set(struct store *s, struct account *a, bool held, uint32_t days)
 {
     listed_set(s, a, false);
+    discarding_set(s, a, false);
     a->r.held = held;
     a->r.keep_days = days;
     a->dirty = true;
     listed_set(s, a, true);
+    discarding_set(s, a, true);
     dav_retention_changed(s, a);
 }
 
 void kept_account_gone(struct store *s, struct account *a)
 {
     listed_set(s, a, false);
+    discarding_set(s, a, false);
     if (a->usage.kept_messages)
         chore_add(s, CHORE_FORGET, a->r.inbox);
 }

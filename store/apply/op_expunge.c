@@ -1,11 +1,13 @@
 #include "store/apply/state.h"
+#include "store/safe_defaults.h"
 
 /* EXPUNGE, UID EXPUNGE and CLOSE (RFC 9051 6.4.3, 6.4.9), and deletion by POP3. */
 
-static void references_leave(struct store *s, const struct mailbox *m, const struct message_list *list)
+static void references_leave(struct store *s, const struct mailbox *m, const struct message_list *list, uint64_t purge)
 {
     struct account *a = batch_account(s, m->r.account);
-    const struct leaving from = {.mailbox = m->id, .modseq = s->modseq, .time_ms = s->st.time_ms, .r = &m->r};
+    const struct leaving from = {
+        .mailbox = m->id, .modseq = s->modseq, .time_ms = s->st.time_ms, .r = &m->r, .purge = purge};
     bool kept = kept_wanted(s, a);
     for (size_t i = 0; i < list->n && !s->failed; i++)
         if (kept)
@@ -16,7 +18,8 @@ static void references_leave(struct store *s, const struct mailbox *m, const str
         kept_trim(s, a);
 }
 
-void batch_messages_expunge(struct store *s, struct mailbox *m, const struct message_list *list, bool moved)
+static void messages_expunge(struct store *s, struct mailbox *m, const struct message_list *list, bool moved,
+                             uint64_t purge)
 {
     struct uid_set gone = {0};
     for (size_t i = 0; i < list->n && !s->failed; i++) {
@@ -24,12 +27,17 @@ void batch_messages_expunge(struct store *s, struct mailbox *m, const struct mes
         uid_set_add(&gone, list->at[i].uid, list->at[i].uid);
     }
     if (!moved)
-        references_leave(s, m, list);
+        references_leave(s, m, list, purge);
     batch_expunged(s, m, &gone);
     origin_uidls_forget(s, m, &gone);
     if (list->n)
         account_move(s, m, list_bytes(list), list->n, false);
     uid_set_close(&gone);
+}
+
+void batch_messages_expunge(struct store *s, struct mailbox *m, const struct message_list *list, bool moved)
+{
+    messages_expunge(s, m, list, moved, 0);
 }
 
 static void expunge(struct store *s, const Merlion__Expunge *x, struct mailbox *m, const struct uid_set *uids,
@@ -38,7 +46,7 @@ static void expunge(struct store *s, const Merlion__Expunge *x, struct mailbox *
     struct message_list list = {0};
     struct uid_set gone = {0};
     batch_messages(s, m, uids, !x->even_undeleted, &list);
-    batch_messages_expunge(s, m, &list, false);
+    messages_expunge(s, m, &list, false, s->st.format >= STORE_FORMAT_SAFE_DEFAULTS ? x->purge : 0);
     for (size_t i = 0; i < list.n; i++)
         uid_set_add(&gone, list.at[i].uid, list.at[i].uid);
     origin_change_end(s, m, x->origin);

@@ -1,5 +1,6 @@
 #include "store/apply/state.h"
 #include "store/apply/mirror_state.h"
+#include "store/safe_defaults.h"
 
 /* Expunged messages become messages again (kept.c). Their references to bodies are what they were. */
 
@@ -32,6 +33,15 @@ static struct mailbox *home_of(struct store *s, struct account *a, const char *w
     return mailbox_place(s, a, &place);
 }
 
+static int mark_set(struct store *s, struct slice key, struct kept_record *r, uint64_t purge)
+{
+    struct buf *b = batch_value(s);
+    r->purge = purge;
+    record_kept_write(b, r);
+    batch_put(s, TABLE_KEPT, key, buf_slice(b));
+    return 0;
+}
+
 static int message_back(struct store *s, struct account *a, const Merlion__Undelete *u, const Merlion__Kept *which,
                         uint32_t *uid_r, uint64_t *mailbox_r)
 {
@@ -40,6 +50,10 @@ static int message_back(struct store *s, struct account *a, const Merlion__Undel
     struct store_content c;
     if (!kept_get(s, key_of(&k, a, which), &r))
         return ERR_NOTFOUND;
+    if (r.purge != (u->mark ? 0 : u->purge))
+        return ERR_DENIED;
+    if (u->mark || (r.purge && r.reason != KEPT_PURGED))
+        return mark_set(s, key_of(&k, a, which), &r, u->mark ? u->purge : 0);
     struct mailbox *m = home_of(s, a, u->mailbox, &r);
     if (mailbox_full(m, 1))
         return ERR_TOOBIG;
@@ -61,7 +75,7 @@ static int message_back(struct store *s, struct account *a, const Merlion__Undel
     account_move(s, m, msg.size, 1, true);
     *uid_r = msg.uid;
     *mailbox_r = m->id;
-    kept_del(s, a, key_of(&k, a, which), r.size);
+    kept_del(s, a, key_of(&k, a, which), &r);
     return 0;
 }
 
@@ -80,14 +94,24 @@ static int undelete_check(struct store *s, const Merlion__Undelete *u, struct ac
     *why_r = "not a mailbox name";
     if (u->mailbox[0] && !mailbox_name_check(&s->command_arena, s->st.format, slice_str(u->mailbox), &name))
         return ERR_INVALID;
-    for (size_t i = 0; i < u->n_kept; i++)
-        bytes += kept_get(s, key_of(&k, a, u->kept[i]), &r) ? r.size : 0;
-    return quota_check(s, a, bytes, u->n_kept, why_r);
+    size_t n = u->mark ? 0 : u->n_kept;
+    for (size_t i = 0; i < u->n_kept && !u->mark; i++) {
+        if (!kept_get(s, key_of(&k, a, u->kept[i]), &r))
+            continue;
+        bool stays = r.purge != u->purge || (r.purge && r.reason != KEPT_PURGED);
+        bytes += stays ? 0 : r.size;
+        n -= stays;
+    }
+    return n == 0 && u->n_kept > 0 ? 0 : quota_check(s, a, bytes, n, why_r);
 }
 
 void op_undelete(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
-    const Merlion__Undelete *u = c->undelete;
+    Merlion__Undelete *u = c->undelete;
+    if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS) {
+        u->purge = 0;
+        u->mark = false;
+    }
     struct account *a = batch_account(s, u->account);
     uint64_t made = s->st.next_mailbox;
     const char *why;

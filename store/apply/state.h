@@ -433,15 +433,19 @@ struct leaving { /* what messages leave, and when */
     uint64_t mailbox, modseq;
     int64_t time_ms;
     const struct mailbox_record *r;
+    uint64_t purge; /* as in Expunge */
 };
 /* Is what the account (NULL: gone) expunges kept at all? */
 bool kept_wanted(struct store *s, const struct account *a);
-/* Bytes of retained deleted mail, with a fixed overhead per message. */
+/* Bytes of retained deleted mail, with a fixed overhead per message. Discarded mail does not count. */
 uint64_t kept_weight(const struct account *a);
 /* Takes over the message's reference to its content. */
 void kept_add(struct store *s, struct account *a, const struct leaving *from, const struct store_message *msg);
+/* Retains a message that was accepted for the account but is stored in none of its mailboxes. r has its reason, date, size and
+ * content, and the mailbox into which it would be restored. If the result is true, the caller adds a reference to the content. */
+bool kept_discard(struct store *s, struct account *a, struct kept_record r);
 /* The row alone. */
-void kept_del(struct store *s, struct account *a, struct slice key, uint64_t size);
+void kept_del(struct store *s, struct account *a, struct slice key, const struct kept_record *r);
 /* After it became more, or its limit less. */
 void kept_trim(struct store *s, const struct account *a);
 void kept_trim_step(struct store *s, uint64_t inbox);

@@ -19,6 +19,11 @@ void scrub_kept_rows(struct scrub *c, uint64_t inbox, struct usage_record *sum)
         scrub_expect(c, is && content.size == r.size, "body of a kept message", inbox);
         c->references += is ? scrub_reference(c, &content.hash, content.size) : 0;
         c->kept++;
+        if (kept_is_discarded(r.reason)) { /* the last one is the oldest */
+            sum->discarded_bytes += r.size;
+            sum->discarded_messages++;
+            sum->discarded_modseq = ~get_be64(key.p + 8);
+        }
         sum->kept_bytes += r.size;
         if (sum->kept_messages++ == 0)
             sum->kept_since_ms = r.time_ms;
@@ -35,8 +40,14 @@ void scrub_kept(struct scrub *c, const struct account_record *a, const struct us
     scrub_kept_rows(c, a->inbox, &have);
     scrub_expect(c, have.kept_bytes == usage->kept_bytes && have.kept_messages == usage->kept_messages, "kept counts",
                  a->inbox);
+    scrub_expect(c,
+                 have.discarded_bytes == usage->discarded_bytes &&
+                     have.discarded_messages == usage->discarded_messages &&
+                     have.discarded_modseq >= usage->discarded_modseq,
+                 "discarded counts", a->inbox);
     if (have.kept_messages == 0 || a->held)
         return;
+    c->oldest += have.discarded_messages > 0 && view_get(c->v, TABLE_OLDEST, key_discarding(&k, a->inbox), &value);
     scrub_expect(c, usage->kept_since_ms <= have.kept_since_ms, "kept since", a->inbox);
     scrub_expect(c,
                  view_get(c->v, TABLE_OLDEST,

@@ -208,6 +208,13 @@ struct slice key_oldest(struct key *k, bool own, int64_t time_ms, uint64_t inbox
     return slice_make(k->b, 17);
 }
 
+struct slice key_discarding(struct key *k, uint64_t inbox)
+{
+    struct slice key = key_oldest(k, false, 1, inbox); /* a time of 0 would pass the fence (due_scan.c) */
+    k->b[0] = 2;
+    return key;
+}
+
 struct sum128 record_sum(struct buf *scratch, enum table t, struct slice key, struct slice value)
 {
     buf_clear(scratch);

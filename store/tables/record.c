@@ -43,22 +43,29 @@ bool record_account_read(struct slice v, struct account_record *r)
 static const struct field usage_fields[] = {
     U64(H, bytes), U64(H, messages), U64(H, kept_bytes),    U64(H, kept_messages), U64(H, kept_since_ms),
     U32(H, extra), U32(H, expunges), U64(H, expunge_floor), U8(H, warned),         FIELDS_END};
+static const struct field discarded_fields[] = {U64(H, discarded_bytes), U64(H, discarded_messages),
+                                                U64(H, discarded_modseq), U32(H, discarded_uid), FIELDS_END};
 
 void record_usage_write(struct buf *b, const struct usage_record *r)
 {
     fields_write(b, usage_fields, r);
-    if (r->keyword_bytes || r->dav_bytes)
+    if (r->keyword_bytes || r->dav_bytes || r->discarded_messages)
         buf_put_u32(b, r->keyword_bytes);
-    if (r->dav_bytes)
+    if (r->dav_bytes || r->discarded_messages)
         buf_put_u64(b, r->dav_bytes);
+    if (r->discarded_messages)
+        fields_write(b, discarded_fields, r);
 }
 
 bool record_usage_read(struct slice v, struct usage_record *r)
 {
     struct reader in = {.in = v};
+    *r = (struct usage_record){};
     fields_read(&in, usage_fields, r);
     r->keyword_bytes = in.in.n > 0 ? read_u32(&in) : 0;
     r->dav_bytes = in.in.n > 0 ? read_u64(&in) : 0;
+    if (in.in.n > 0)
+        fields_read(&in, discarded_fields, r);
     return !in.failed && in.in.n == 0;
 }
 
@@ -152,13 +159,21 @@ void record_kept_write(struct buf *b, const struct kept_record *r)
     struct kept_record stored = *r;
     stored.flags |= r->numeric_id ? FLAG_NUMERIC_ID : 0;
     fields_write(b, kept_fields, &stored);
+    if (r->reason || r->purge) {
+        buf_put_u8(b, r->reason);
+        buf_put_u64(b, r->purge);
+    }
 }
 
 bool record_kept_read(struct slice v, struct kept_record *r)
 {
-    bool is = fields_read_all(v, kept_fields, r);
+    struct reader in = {.in = v};
+    fields_read(&in, kept_fields, r);
     r->numeric_id = numeric_id_take(&r->flags);
-    return is;
+    bool has_reason = in.in.n > 0;
+    r->reason = has_reason ? read_u8(&in) : KEPT_DELETED;
+    r->purge = has_reason ? read_u64(&in) : 0;
+    return !in.failed && in.in.n == 0 && r->reason < KEPT_REASONS;
 }
 
 #define L struct left_record

@@ -197,6 +197,7 @@ struct slice key_chore(struct key *k, enum chore kind, uint64_t id);
 /* Newer ones come first. Modseq and UID 0 lie behind all. */
 struct slice key_kept(struct key *k, uint64_t inbox, uint64_t modseq, uint32_t uid);
 struct slice key_oldest(struct key *k, bool own, int64_t time_ms, uint64_t inbox);
+struct slice key_discarding(struct key *k, uint64_t inbox); /* oldest: an account that has discarded mail to evict */
 static inline struct slice key_hash(const struct body_hash *h)
 {
     return slice_make(h->b, BODY_HASH_SIZE);
@@ -255,6 +256,9 @@ struct usage_record {
     uint8_t warned;                     /* how full it was last: store/apply/quota.c */
     uint32_t keyword_bytes;             /* record_mailbox_keyword_bytes of all its mailboxes. Stored only if not 0 */
     uint64_t dav_bytes;                 /* of calendars and contacts. Stored only if not 0 */
+    /* The discarded part of kept_bytes and kept_messages, whose rows all follow this MODSEQ and UID. Stored only if there is any */
+    uint64_t discarded_bytes, discarded_messages, discarded_modseq;
+    uint32_t discarded_uid;
 };
 void record_usage_write(struct buf *b, const struct usage_record *r);
 bool record_usage_read(struct slice v, struct usage_record *r);
@@ -372,9 +376,11 @@ struct kept_record {
     uint32_t flags;
     int64_t internal_ms;
     uint64_t size, email_id;
-    struct slice name;     /* the mailbox's, at that time */
-    struct slice keywords; /* n × (length u8, name) */
-    bool numeric_id;       /* it had a numeric EMAILID; not recorded before format 3 */
+    struct slice name;       /* the mailbox's, at that time */
+    struct slice keywords;   /* n × (length u8, name) */
+    bool numeric_id;         /* it had a numeric EMAILID; not recorded before format 3 */
+    enum kept_reason reason; /* these two as in struct store_kept. Stored only if either is not 0 */
+    uint64_t purge;
 };
 void record_kept_write(struct buf *b, const struct kept_record *r);
 bool record_kept_read(struct slice v, struct kept_record *r);

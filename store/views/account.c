@@ -40,6 +40,8 @@ int store_account_get_any(struct store_view *v, uint64_t id, struct store_accoun
         .created_ms = r.created_ms,
         .kept_bytes = usage.kept_bytes,
         .kept_messages = usage.kept_messages,
+        .discarded_bytes = usage.discarded_bytes,
+        .discarded_messages = usage.discarded_messages,
         .inbox = r.inbox,
         .held = r.held,
         .keep_days = r.keep_days == KEEP_DAYS_ALL ? STORE_KEEP_AS_ALL : (int)r.keep_days,

@@ -26,7 +26,9 @@ static bool kept_read(struct store_view *v, struct slice key, struct slice value
                              .flags = r.flags,
                              .internal_ms = r.internal_ms,
                              .size = r.size,
-                             .email_id = r.email_id};
+                             .email_id = r.email_id,
+                             .reason = r.reason,
+                             .purge = r.purge};
     return true;
 }
 

@@ -60,7 +60,7 @@ static void test_small_records(void **state)
     expect_hex(&b, "01010000000000000002000000000000000300000000000000ffffffffffffffff05000000"
                    "06000000000000000700000000000000080000000000000009000000000000000a00000000000000"
                    "0b000000000000000c00000000000000");
-    struct usage_record usage = {1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 0};
+    struct usage_record usage = {1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 0, 0, 0, 0, 0};
     record_usage_write(&b, &usage);
     expect_hex(&b, "01010000000000000002000000000000000300000000000000"
                    "040000000000000005000000000000000600000007000000080000000000000009");
@@ -181,7 +181,8 @@ static void test_large_records(void **state)
                    "0700000000000000"
                    "abababababababababababababababababababababababababababababababab"
                    "00000000000000000200000000000000");
-    struct kept_record kept = {1, 2, 3, 4, 5, 6, 7, SLICE_LITERAL("Sent"), SLICE_LITERAL("\2$A"), false};
+    struct kept_record kept = {1, 2, 3, 4, 5, 6, 7, SLICE_LITERAL("Sent"), SLICE_LITERAL("\2$A"), false, KEPT_DELETED,
+                               0};
     record_kept_write(&b, &kept);
     expect_hex(&b, "010100000000000000020000000000000003040000000500000000000000"
                    "060000000000000007000000000000000400000053656e7403000000022441");
