@@ -191,22 +191,40 @@ size_t smtp_chunk_input(struct smtp *m, struct slice in)
 
 /* ---- delivery ---- */
 
-/* Every account once, however many recipients lead to it; and the one whose address it is sent as, if that is shared. */
-static void targets_make(struct smtp *m, uint64_t lent)
+static const struct smtp_dropped *dropped_list(const struct smtp *m, size_t *n_r)
 {
-    size_t n = 0, all = m->tx.account_n;
+    *n_r = buf_len(&m->tx.dropped) / sizeof(struct smtp_dropped);
+    return (const void *)buf_slice(&m->tx.dropped).p;
+}
 
-    m->targets = mem_alloc((all + 1) * sizeof(*m->targets));
-    if (all > 0)
-        memcpy(m->targets, m->tx.accounts, all * sizeof(*m->targets));
-    if (lent != 0)
-        m->targets[all++] = lent;
+/* Sorts the targets, and returns how many differ. */
+static size_t targets_sort(struct smtp *m, size_t all)
+{
+    size_t n = 0;
+
     qsort(m->targets, all, sizeof(*m->targets), order_u64);
     for (size_t i = 0; i < all; i++)
         if (n == 0 || m->targets[n - 1] != m->targets[i])
             m->targets[n++] = m->targets[i];
-    m->target_n = n;
-    m->target_status = mem_zalloc((n + 1) * sizeof(*m->target_status));
+    return n;
+}
+
+/* Every account once, however many recipients lead to it; and the one whose address it is sent as, if that is shared. */
+static void targets_make(struct smtp *m, uint64_t lent)
+{
+    size_t dropped_n, all = m->tx.account_n;
+    const struct smtp_dropped *dropped = dropped_list(m, &dropped_n);
+
+    m->targets = mem_alloc((all + 1 + dropped_n) * sizeof(*m->targets));
+    if (all > 0)
+        memcpy(m->targets, m->tx.accounts, all * sizeof(*m->targets));
+    if (lent != 0)
+        m->targets[all++] = lent;
+    all = m->reached_n = targets_sort(m, all);
+    for (size_t i = 0; i < dropped_n; i++)
+        m->targets[all++] = dropped[i].account;
+    m->target_n = dropped_n ? targets_sort(m, all) : all;
+    m->target_status = mem_zalloc((m->target_n + 1) * sizeof(*m->target_status));
 }
 
 void smtp_deliver_free(struct smtp *m)
@@ -417,9 +435,16 @@ static void deliver_start(struct smtp *m, enum special_use use)
 {
     const struct smtp_transaction *t = &m->tx;
     uint64_t lent = sender_lent(m);
+    size_t dropped_n;
+    const struct smtp_dropped *dropped = dropped_list(m, &dropped_n);
 
     targets_make(m, lent);
     smtp_sieve_begin(m, use == USE_JUNK);
+    for (size_t i = 0; i < dropped_n; i++) {
+        struct delivery_target *target = &m->envelope.targets[smtp_target_index(m, dropped[i].account)];
+        if (!target->address && dropped[i].account != lent) /* else it gets the message in another way */
+            target->dropped = dropped[i].outcome;
+    }
     if (smtp_screen_marks_apply(m) || use != USE_NONE || t->allowed)
         targets_place(m, use);
     for (size_t i = 0; m->target_places && i < m->target_n; i++)

@@ -83,6 +83,11 @@ struct smtp_rcpt_params {
     char orcpt[SMTP_ORCPT_MAX];
 };
 
+struct smtp_dropped {
+    uint64_t account;
+    uint8_t outcome; /* enum sender_outcome */
+};
+
 /* From MAIL to the reply after the data (RFC 5321 3.3). */
 struct smtp_transaction {
     bool open; /* MAIL was accepted */
@@ -111,6 +116,8 @@ struct smtp_transaction {
     size_t allowed_n;
     bool trusted;      /* as in struct delivery_envelope */
     struct buf marked; /* sender_screening.marked */
+    struct buf
+        dropped; /* a struct smtp_dropped for each account that screening has removed, and that retains the message */
 };
 
 /* A submission whose From is not the user's (sender.c). */
@@ -188,7 +195,7 @@ struct smtp {
     uint64_t *targets;                /* sorted, each account once */
     int *target_status;
     enum special_use *target_places; /* NULL: INBOX */
-    size_t target_n;
+    size_t target_n, reached_n;      /* reached_n: without those that are only in tx.dropped */
     struct delivery_envelope envelope;
     struct smtp_header_facts facts;
     struct smtp_behalf behalf;

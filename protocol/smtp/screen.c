@@ -1,6 +1,6 @@
 /* Sender policy in a session (protocol/backend_senders.h). When the message is complete, the targets that block its sender or whose
- * list does not admit it are removed from the transaction. If none is left, the message is refused. Otherwise they are only traced:
- * SMTP has one reply for all recipients, and a bounce could go to a forged address. */
+ * list does not admit it are removed from the transaction. If none is left, the message is refused. Otherwise they only retain it as
+ * discarded mail: SMTP has one reply for all recipients, and a bounce could go to a forged address. */
 #include "base/order.h"
 #include "protocol/smtp/recipient.h"
 
@@ -129,7 +129,8 @@ static bool verdict_relax(struct backend_check *check, bool unanimous)
     return !unanimous && allowed == CHECK_TAKE;
 }
 
-static void accounts_filter(struct smtp_transaction *t, struct smtp_recipient *r, const struct screened_recipient *s)
+static void accounts_filter(struct smtp_transaction *t, struct smtp_recipient *r, const struct screened_recipient *s,
+                            bool retains)
 {
     r->first = t->account_n;
     for (size_t i = 0; i < s->account_n; i++) {
@@ -137,6 +138,9 @@ static void accounts_filter(struct smtp_transaction *t, struct smtp_recipient *r
             t->allowed[t->allowed_n++] = s->accounts[i];
         if (!is_dropped(s->outcomes[i]))
             t->accounts[t->account_n++] = s->accounts[i];
+        else if (retains)
+            buf_append(&t->dropped, &(struct smtp_dropped){s->accounts[i], s->outcomes[i]},
+                       sizeof(struct smtp_dropped));
     }
     r->n = t->account_n - r->first;
 }
@@ -221,12 +225,15 @@ static void targets_filter(struct smtp *m, const struct sender_screening *s)
     for (size_t i = 0; i < s->recipient_n; i++) {
         struct smtp_recipient r = t->recipients[i];
         const struct screened_recipient *screened = &s->recipients[i];
-        accounts_filter(t, &r, screened);
+        const size_t dropped = buf_len(&t->dropped);
+        accounts_filter(t, &r, screened, s->retains);
         remote_filter(t, &r, screened, old);
         if (r.n == 0 && !r.foreign) {
             r.refusal = smtp_screen_refusal_text(screened->outcomes[0]);
             drop_trace(m, r.address, screened->note);
         }
+        if (r.refusal && m->kind == SMTP_LMTP) /* it is not accepted for them */
+            buf_truncate(&t->dropped, dropped);
         if (!r.refusal || m->kind == SMTP_LMTP)
             t->recipients[t->recipient_n++] = r;
     }

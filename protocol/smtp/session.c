@@ -146,6 +146,7 @@ void smtp_transaction_reset(struct smtp *m)
     mem_free(t->accounts);
     mem_free(t->foreign);
     buf_close(&t->marked);
+    buf_close(&t->dropped);
     arena_close(&t->arena);
     *t = (struct smtp_transaction){0};
     m->check.summary[0] = '\0';

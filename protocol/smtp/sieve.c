@@ -8,7 +8,7 @@ static bool is_sole_subject(const struct smtp *m, const struct smtp_recipient *r
 {
     if (m->kind == SMTP_LMTP)
         return r->n == 1 && !r->foreign;
-    return !m->submit && m->target_n == 1 && m->tx.foreign_n == 0;
+    return !m->submit && m->reached_n == 1 && m->tx.foreign_n == 0;
 }
 
 static struct delivery_address *address_find(const struct delivery_target *t, const char *text)

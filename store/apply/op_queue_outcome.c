@@ -223,6 +223,19 @@ static void statuses_record(struct store *s, const struct recipients *r, const s
     submission_attempted(s, item, to, r->n);
 }
 
+/* A legal hold also retains a copy that has waited in vain for free quota. */
+static void expired_retain(struct store *s, const struct store_queue_item *i, const struct queue_leg_record *l)
+{
+    struct account *a = batch_account(s, waiting_account(l->l.destination));
+    const struct kept_record r = {.internal_ms = i->place.internal_ms,
+                                  .size = i->size,
+                                  .email_id = batch_email_find(s, key_hash(&i->hash)),
+                                  .name = SLICE_LITERAL("INBOX"),
+                                  .reason = KEPT_BOUNCED};
+    if (a && account_is_writable(s, a->id) && kept_discard(s, a, r))
+        batch_content_ref(s, r.email_id);
+}
+
 /* A leg that ends leaves no history: its attempt is not written first, and a leg that ends at once costs little. */
 static void leg_tried(struct store *s, const Merlion__QueueLegOutcome *o, struct recipients *r, bool may_fail,
                       struct store_queue_item *i, struct queue_leg_record *l)
@@ -232,6 +245,8 @@ static void leg_tried(struct store *s, const Merlion__QueueLegOutcome *o, struct
     if (i->flags & QUEUE_TRACKED)
         statuses_record(s, r, i);
     if (staying == 0 || i->canceled) {
+        if (i->flags & QUEUE_LOCAL)
+            expired_retain(s, i, l);
         queue_leg_remove(s, i, l);
         return;
     }

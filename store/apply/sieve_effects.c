@@ -2,6 +2,8 @@
  * the result and affects no other account. Applier thread. */
 #include "store/apply/domain_limits.h"
 #include "store/apply/sieve_state.h"
+#include "store/safe_defaults.h"
+#include "store/tables/email_schema.h"
 
 enum { FLAGS_KNOWN = 0x1f }; /* protocol/backend.h */
 
@@ -226,6 +228,25 @@ static void effects_run(struct run *run, struct recipient *to, const Merlion__Si
         r->sends[i] = send_run(run, to, e->sends[i]);
 }
 
+/* Retains what a keep would have stored. */
+static void discard_run(struct run *run, const struct recipient *to, const Merlion__SieveEffects *e)
+{
+    struct store *s = run->s;
+    const Merlion__Body *body = sieve_body(run->outermost, to->deliver, e->fallback ? e->fallback->body : 0);
+    bool is_dropped = e->reason >= KEPT_FILTERED && e->reason <= KEPT_POLICY;
+    struct kept_record r = {.internal_ms = to->deliver->internal_ms,
+                            .size = body->size,
+                            .email_id = batch_email_id(s, body),
+                            .reason = is_dropped ? (enum kept_reason)e->reason : KEPT_FORWARDED};
+    if (to->place && to->place->use <= USE_LAST &&
+        mailbox_name_check(&s->command_arena, s->st.format, slice_str(to->place->mailbox), &r.name))
+        r.use = (uint8_t)to->place->use;
+    else
+        r.name = SLICE_LITERAL("INBOX");
+    if (kept_discard(s, to->account, r))
+        body_reference(run, body, 1);
+}
+
 /* Returns the account's status. Nothing is done unless INBOX has room for the fallback, whatever the effects add to it. */
 static int recipient_run(struct run *run, struct recipient *to, const Merlion__SieveEffects *e)
 {
@@ -242,6 +263,8 @@ static int recipient_run(struct run *run, struct recipient *to, const Merlion__S
     const Merlion__SieveStore as_arrived = MERLION__SIEVE_STORE__INIT;
     if (to->needs_fallback)
         to->result->fallback = store_run(run, to, e->fallback ? e->fallback : &as_arrived);
+    if (!to->own && !e->refused && s->st.format >= STORE_FORMAT_SAFE_DEFAULTS)
+        discard_run(run, to, e);
     return 0;
 }
 

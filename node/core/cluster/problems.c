@@ -10,6 +10,7 @@
 #include "node/core/settings/journal.h"
 #include "store/forwards.h"
 #include "store/queue.h"
+#include "store/safe_defaults.h"
 
 #include <ctype.h>
 #include <pthread.h>
@@ -228,13 +229,16 @@ static void journal(struct services *services, problem_each *each, void *arg)
     if (store_view_open(services->store, &v))
         return;
     bool broken = journal_is_broken(v), required = journal_is_required(v);
+    bool waits = store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
     store_view_close(&v);
     if (broken)
         each(arg, "journal.to", "journal-undeliverable",
              required ? SLICE_LITERAL("journal copies cannot be delivered, so mail that must be journaled is deferred: "
                                       "check that the journal mailbox exists and is not full")
+             : waits  ? SLICE_LITERAL("journal copies cannot be delivered, so they wait in the queue: check that the "
+                                       "journal mailbox exists and is not full")
                       : SLICE_LITERAL("journal copies cannot be delivered, so mail is not journaled: check that the "
-                                      "journal mailbox exists and is not full"));
+                                       "journal mailbox exists and is not full"));
 }
 
 static void space(struct services *services, problem_each *each, void *arg)

@@ -6,7 +6,7 @@
 
 static bool elsewhere(struct slice address, struct journal *j)
 {
-    if (address.n >= sizeof j->elsewhere.text || slice_find(address, '@') == address.n)
+    if (address.n == 0 || address.n >= sizeof j->elsewhere.text)
         return false;
     memcpy(j->elsewhere.text, address.p, address.n);
     j->elsewhere.text[address.n] = 0;
@@ -22,7 +22,8 @@ enum resolve journal_resolve(struct store_view *v, struct slice address, struct 
     address = slice_str(address_ascii(address, text));
     enum resolve r = store_resolve(v, slice_str(address_to_find(v, address, known)), j->accounts,
                                    RECIPIENT_ACCOUNTS_MAX, &j->n, &j->elsewhere);
-    return r == RESOLVE_FOREIGN && !elsewhere(address, j) ? RESOLVE_UNKNOWN : r;
+    return r == RESOLVE_FOREIGN && (slice_find(address, '@') == address.n || !elsewhere(address, j)) ? RESOLVE_UNKNOWN
+                                                                                                     : r;
 }
 
 bool journal_find(struct store_view *v, struct journal *j)
@@ -32,6 +33,11 @@ bool journal_find(struct store_view *v, struct journal *j)
         return false;
     enum resolve r = journal_resolve(v, address, j);
     return r == RESOLVE_FOREIGN || r == RESOLVE_LOCAL;
+}
+
+bool journal_unresolved(struct store_view *v, struct journal *j)
+{
+    return elsewhere(slice_trim(setting_value(v, SETTING_JOURNAL_TO)), j);
 }
 
 bool journal_is_broken(struct store_view *v)

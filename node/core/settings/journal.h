@@ -3,7 +3,11 @@
 #define NODE_DIRECTORY_JOURNAL_H
 
 #include "base/limits.h"
-#include "store/store.h"
+#include "store/waiting.h"
+
+/* The queue's destination for reports that no archive can take yet, from format 8 on. An attempt hands them to whoever journal.to
+ * names then. */
+#define JOURNAL_WAITING WAITING_PREFIX "journal"
 
 struct journal {
     uint64_t accounts[RECIPIENT_ACCOUNTS_MAX];
@@ -14,9 +18,11 @@ struct journal {
 enum resolve journal_resolve(struct store_view *v, struct slice address, struct journal *j);
 /* False: nobody can take them now, as the mailbox is full or the address nobody's. */
 bool journal_find(struct store_view *v, struct journal *j);
+/* Makes the setting itself the only recipient, for a report that waits. False: it is not set. */
+bool journal_unresolved(struct store_view *v, struct journal *j);
 /* There is one, and nobody can take copies for it. */
 bool journal_is_broken(struct store_view *v);
-/* Mail that is to be copied waits then (journal.required); else it goes on without a copy. */
+/* Mail that is to be copied waits then (journal.required); else it goes on, and its report waits. */
 bool journal_is_required(struct store_view *v);
 
 #endif

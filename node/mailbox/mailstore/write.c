@@ -511,8 +511,7 @@ static void flow_propose(struct write_flow *f)
     }
     struct command_parts parts = {.bodies = bodies, .step = f->steps};
     if (status == 0 && is_journaled(f))
-        parts.journal = journal_pack(f->worker->services, &a, w, &bodies[1],
-                                     queue_lifetime_ms(f->worker->services->queue), &status);
+        parts.journal = journal_pack(f->worker->services, &a, w, &bodies[1], &status);
     if (status) {
         arena_close(&a);
         mem_free(bodies);

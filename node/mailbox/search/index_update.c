@@ -72,7 +72,7 @@ int account_totals_get(struct store_view *v, uint64_t account, struct account_to
     if (message_map_is_provisional(v,
                                    account)) /* UIDNEXT precedes the messages. The offset makes the switch a change */
         totals_r->arrivals = a.messages + UINT32_MAX;
-    totals_r->departures += totals_r->arrivals - a.messages - a.kept_messages;
+    totals_r->departures += totals_r->arrivals - a.messages - (a.kept_messages - a.discarded_messages);
     return 0;
 }
 

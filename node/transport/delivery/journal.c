@@ -4,7 +4,7 @@
 #include "node/core/command/command_queue.h"
 #include "node/core/settings/journal.h"
 #include "node/core/settings/settings.h"
-#include "store/waiting.h"
+#include "store/safe_defaults.h"
 #include "protocol/backend_delivery.h"
 
 static Merlion__Enqueue *enqueue(struct arena *a, const struct write *w, const struct journal *j)
@@ -37,30 +37,35 @@ static Merlion__Deliver *deliver(struct arena *a, const struct write *w, const s
     return d;
 }
 
-/* A report for a full member of the archive waits, and like any report it is never given up. */
-static Merlion__Waiting *waiting(struct store_view *v, struct arena *a, const struct write *w, int64_t late_ms)
+/* A report for a full member of the archive waits, and like any report it is never given up. It expires at once, which
+ * only has the operator told. */
+static Merlion__Waiting *waiting(struct store_view *v, struct arena *a, const struct write *w)
 {
     struct foreign_recipient named = {.address = slice_trim(setting_value(v, SETTING_JOURNAL_TO)),
                                       .notify = QUEUE_NOTIFY_NEVER};
-    Merlion__Waiting *m = command_waiting_pack(a, &(struct write){.session = w->session}, &named, 1, late_ms);
+    const struct write report = {.session = w->session, .utf8 = w->utf8, .eight = w->eight, .binary = w->binary};
+    Merlion__Waiting *m = command_waiting_pack(a, &report, &named, 1, 0);
     m->envelope->flags |= QUEUE_NOTICE | QUEUE_JOURNAL;
     return m;
 }
 
 Merlion__Deliver *journal_pack(struct services *s, struct arena *a, const struct write *w,
-                               const struct command_body *body, int64_t lifetime_ms, int *status_r)
+                               const struct command_body *body, int *status_r)
 {
     Merlion__Deliver *d = NULL;
     struct store_view *v;
     if ((*status_r = store_view_open(s->store, &v)) != 0)
         return NULL;
     struct journal *j = mem_alloc(sizeof *j);
-    if (journal_find(v, j)) {
+    const bool never_skips = store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS, is_found = journal_find(v, j);
+    if (is_found || (never_skips && !journal_is_required(v) && journal_unresolved(v, j))) {
         d = deliver(a, w, j);
-        d->required = journal_is_required(v);
+        if (!is_found)
+            d->enqueue->legs[0]->destination = arena_str(a, SLICE_LITERAL(JOURNAL_WAITING));
+        d->required = never_skips || journal_is_required(v); /* the archive may be gone when the command is applied */
         d->body = command_body_pack(a, body);
         if (j->n > 0 && store_view_format(v) >= STORE_FORMAT_WAITING)
-            d->waiting = waiting(v, a, w, replication_time_ms(s->replication) + lifetime_ms);
+            d->waiting = waiting(v, a, w);
     } else {
         log_event(LOG_ERROR, "no copy for the journal: nobody can take it", LOG_B("id", w->session));
         *status_r = journal_is_required(v) ? ERR_NOSPACE : 0;

@@ -6,9 +6,9 @@
 #include "node/core/runtime/services.h"
 #include "store/command.pb-c.h"
 
-/* Of a delivery that has one (w->messages[1]). NULL with status 0: nobody can take it now, and mail goes on; mailctl status says so.
- * ERR_NOSPACE: mail is to wait. */
+/* Of a delivery that has one (w->messages[1]). If nobody can take the report now, it is queued for JOURNAL_WAITING. NULL with status 0:
+ * mail goes on without one, as it does before format 8. ERR_NOSPACE: mail is to wait. */
 Merlion__Deliver *journal_pack(struct services *s, struct arena *a, const struct write *w,
-                               const struct command_body *body, int64_t lifetime_ms, int *status_r);
+                               const struct command_body *body, int *status_r);
 
 #endif

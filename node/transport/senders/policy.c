@@ -6,6 +6,7 @@
 #include "node/transport/senders/impostor.h"
 #include "node/transport/senders/match.h"
 #include "store/domain_place.h"
+#include "store/safe_defaults.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -176,6 +177,7 @@ bool sender_screen_step(struct store_view *v, struct colleague_names *names, str
     struct sender_matcher matcher = {.view = v, .sender = &s->sender};
     struct impostor_check impostors = {
         .names = names, .view = v, .header = s->sender.impostor_fields, .verdict = s->sender.verdict};
+    s->retains = store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
     for (unsigned work = 0; work < STEP_ACCOUNTS && s->status == 0 && s->recipient_at < s->recipient_n; work++) {
         struct screened_recipient *r = &s->recipients[s->recipient_at];
         const size_t n = r->account_n + (is_inbound(&s->sender) ? r->remote_n : 0);

@@ -64,8 +64,8 @@ bool sieve_delivery_wanted(struct store *store, const struct write *w, uint64_t 
         for (unsigned i = 0; i < w->account_n && !wanted; i++)
             wanted = sieve_target_applies(v, w, i);
     }
-    for (unsigned i = 0; i < w->account_n && !wanted; i++)
-        wanted = w->envelope->targets[i].needs_original || w->envelope->targets[i].impostor.edits_header;
+    for (const struct delivery_target *t = w->envelope->targets; t < w->envelope->targets + w->account_n; t++)
+        wanted |= t->needs_original || t->impostor.edits_header || t->dropped;
     if (store_view_format(v) >= STORE_FORMAT_SIEVE)
         *index_r = store_view_index(v);
     store_view_close(&v);

@@ -5,6 +5,7 @@
 #include "node/transport/senders/impostor.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
+#include "store/safe_defaults.h"
 
 enum { REJECTION_MAX = 300 };
 
@@ -133,6 +134,15 @@ void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error)
     effects_keep(d, v, SIEVE_KEPT_AFTER_FAILURE);
     error_add(d, v, error_text(d, &(struct sieve_origin){0}, error, v->quarantined ? "; quarantined in Junk" : ""));
     v->rejection = (struct slice){0};
+}
+
+void effects_drop(struct sieve_delivery *d, struct visit *v, bool is_blocked)
+{
+    effects_reserve(d, v, 0);
+    action_add(v, SIEVE_DISCARD,
+               slice_str(is_blocked ? "discard, because the sender is blocked"
+                                    : "discard, because the list does not admit the sender"));
+    v->effects->reason = is_blocked ? KEPT_BLOCKED : KEPT_POLICY;
 }
 
 static uint32_t system_flag(struct slice name)
@@ -418,7 +428,7 @@ void effects_add(struct sieve_delivery *d, struct visit *v, const struct sieve_r
         struct visit_action *action = &actions[i];
         bool sends = a->kind == SIEVE_REDIRECT || a->kind == SIEVE_VACATION || a->kind == SIEVE_NOTIFY;
         bool is_only_copy = a->kind == SIEVE_REDIRECT && (!a->copy || !stores);
-        if (a->failure || (!sends && a->kind != SIEVE_REJECT))
+        if (a->failure || (!sends && a->kind != SIEVE_REJECT && a->kind != SIEVE_DISCARD))
             continue;
         action->by_operator = effects_by_operator(&d->evaluation, &a->origin);
         action->argument = arena_copy(&d->arena, action_argument(a));
@@ -451,6 +461,16 @@ static void actions_label(struct sieve_delivery *d, struct visit *v)
     }
 }
 
+/* Under which reason the message is retained if the account stores no copy. */
+static void reason_set(struct visit *v)
+{
+    Merlion__SieveEffects *e = v->effects;
+    e->refused = v->rejection.n > 0;
+    for (const struct visit_action *a = v->actions; a < v->actions + v->action_n; a++)
+        if ((a->kind == SIEVE_DISCARD || a->kind == SIEVE_REJECT) && !a->failed && e->reason != KEPT_POLICY)
+            e->reason = a->by_operator ? KEPT_POLICY : KEPT_FILTERED;
+}
+
 void effects_end(struct sieve_delivery *d, struct visit *v, bool read_recipient)
 {
     bool unexamined = read_recipient && d->config.write->envelope->targets[v->target].truncated;
@@ -467,6 +487,8 @@ void effects_end(struct sieve_delivery *d, struct visit *v, bool read_recipient)
         *v->fate = FATE_REJECTED;
     else if (v->effects->n_stores > 0 || !v->passes_on)
         overlap_accept(v);
+    if (store_view_format(d->store) >= STORE_FORMAT_SAFE_DEFAULTS)
+        reason_set(v);
     v->plain &= !unexamined;
     if (v->runs > 1 && !v->plain && d->tracing)
         actions_label(d, v);

@@ -245,6 +245,11 @@ static bool run_continue(struct sieve_delivery *d, struct visit *v)
 bool evaluate_step(struct sieve_delivery *d, struct visit *v)
 {
     struct evaluation *e = &d->evaluation;
+    const uint8_t dropped = d->config.write->envelope->targets[v->target].dropped;
+    if (dropped) {
+        effects_drop(d, v, dropped == SENDER_BLOCKED);
+        return true;
+    }
     CRASH_SCOPE;
     crash_context.script = v->account;
     if (crash_is_blocked(CRASH_SCRIPT)) { /* deferred, so that no rule is skipped */

@@ -176,6 +176,8 @@ void effects_end(struct sieve_delivery *d, struct visit *v, bool read_recipient)
 void effects_fail(struct sieve_delivery *d, struct visit *v, const char *error);
 /* Adds a keep with the operator's flags and header edits, unless there is a keep already. text: static, for the trace. */
 void effects_keep(struct sieve_delivery *d, struct visit *v, const char *text);
+/* In place of a run, for delivery_target.dropped. */
+void effects_drop(struct sieve_delivery *d, struct visit *v, bool is_blocked);
 /* Stores this version wherever the message would be stored as it arrived. */
 void effects_body_set(struct sieve_delivery *d, struct visit *v, const struct plan_body *body);
 Merlion__SieveKey *effects_key(struct arena *a, const uint8_t key[SIEVE_HASH_SIZE], uint32_t seconds);

@@ -144,6 +144,8 @@ static void visit_end(struct sieve_delivery *d, struct visit *v)
 bool sieve_target_applies(struct store_view *v, const struct write *w, unsigned target)
 {
     const struct delivery_target *t = &w->envelope->targets[target];
+    if (t->dropped)
+        return true;
     return t->address &&
            (store_sieve_applies(v, w->accounts[target]) ||
             ((t->needs_original || t->impostor.edits_header) && store_view_format(v) >= STORE_FORMAT_SIEVE));

@@ -1,6 +1,8 @@
 #include "node/transport/outbound/queue/release.h"
 
 #include "base/log.h"
+#include "node/core/settings/journal.h"
+#include "node/core/settings/settings.h"
 #include "node/core/trace/trace.h"
 
 #include <stdio.h>
@@ -46,6 +48,17 @@ static bool destination_look(void *arg, const struct store_queue_destination *d)
     return !k->stopped;
 }
 
+/* Reports that wait for the journal's archive are tried as soon as it can take them, and not only on schedule. */
+static bool reports_look(struct look *k)
+{
+    struct store_queue_destination d;
+    if (store_queue_destination(k->view, SLICE_LITERAL(JOURNAL_WAITING), &d) == 0 &&
+        d.first_due_ms > ground_time_ms(k->release->ground) && setting_value(k->view, SETTING_JOURNAL_TO).n > 0 &&
+        !journal_is_broken(k->view))
+        store_queue_waiting_each(k->view, d.name, item_take, k);
+    return k->release->n > 0;
+}
+
 static void copy_record(const struct release *r, size_t i, uint64_t mailbox, uint32_t uid)
 {
     struct trace *t = r->ground->services->trace;
@@ -88,6 +101,7 @@ static void release_look(struct release *r)
         return;
     r->n = 0;
     store_queue_destination_from(k.view, SLICE_LITERAL(WAITING_PREFIX), slice_str(r->after), destination_look, &k);
+    const bool retries = r->n == 0 && reports_look(&k);
     store_view_close(&k.view);
     if (!k.stopped)
         r->next[0] = 0;
@@ -95,7 +109,7 @@ static void release_look(struct release *r)
         memcpy(r->after, r->next, sizeof r->after);
         return;
     }
-    op.action = MERLION__QUEUE_CONTROL__ACTION__DELIVER;
+    op.action = retries ? MERLION__QUEUE_CONTROL__ACTION__RETRY : MERLION__QUEUE_CONTROL__ACTION__DELIVER;
     op.items = r->items;
     op.n_items = r->n;
     command.op_case = MERLION__COMMAND__OP_QUEUE_CONTROL;

@@ -50,6 +50,8 @@ struct attempt {
     bool is_srs_refused;        /* attempt_sender_shorten */
     bool unfinished;            /* it ends only to commit its deliveries: the other recipients are due at once */
     int64_t pause_ms;           /* not 0: it only waits for a pause, and is due again after this time */
+    struct Merlion__Deliver
+        *report; /* not NULL: it hands a journal report that has waited to the archive, by this notice */
 };
 
 void attempt_init(struct attempt *a, struct ground *g, uint64_t item, uint32_t leg, uint32_t number);

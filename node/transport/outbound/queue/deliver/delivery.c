@@ -6,7 +6,10 @@
 #include "node/core/crash/blocks.h"
 #include "node/transport/outbound/queue/deliver/caps.h"
 #include "node/transport/outbound/queue/deliver/delayed.h"
+#include "node/core/settings/settings.h"
+#include "node/transport/outbound/queue/deliver/letter.h"
 #include "node/transport/outbound/queue/deliver/notice.h"
+#include "store/waiting.h"
 #include "node/transport/outbound/queue/deliver/outages.h"
 #include "node/transport/outbound/queue/deliver/rcpt_batch.h"
 #include "node/transport/outbound/queue/deliver/refusal.h"
@@ -694,6 +697,36 @@ static void local_settle(struct delivery *d)
         settle_untried(d, SMTP_DEFERRED, "4.2.2", text);
 }
 
+/* A journal report that waits for an archive, or for one that has been removed since, goes to the present archive. False: the item
+ * is not such a report. */
+static bool report_settle(struct delivery *d)
+{
+    struct attempt *a = &d->attempt;
+    struct store_view *v;
+    struct store_account archive;
+    if (!(a->i.flags & QUEUE_JOURNAL) || !slice_istarts(a->destination, SLICE_LITERAL(WAITING_PREFIX)))
+        return false;
+    if (store_view_open(a->ground->services->store, &v)) {
+        give_back_for(d, 0);
+        return true;
+    }
+    struct letter *l = arena_alloc(&a->arena, sizeof *l);
+    *l = (struct letter){.id = arena_str(&a->arena, a->i.session), .now_ms = a->i.received_ms};
+    bool is_orphan = store_account_get(v, waiting_account(a->destination), &archive) != 0;
+    if (is_orphan && letter_to(l, v, setting_value(v, SETTING_JOURNAL_TO)))
+        a->report = letter_pack_original(l, &a->i, &a->arena);
+    store_view_close(&v);
+    if (a->report && a->report->enqueue) {
+        a->report->enqueue->flags |= QUEUE_NOTICE | QUEUE_JOURNAL;
+        a->report->enqueue->expires_ms = INT64_MAX;
+    }
+    if (a->report)
+        settle_untried(d, SMTP_DELIVERED, "2.0.0", "handed to the archive");
+    else if (is_orphan) /* a failed report stays queued, and the operator is told */
+        settle_untried(d, SMTP_FAILED, "5.2.0", "the archive (journal.to) is full, locked or missing");
+    return is_orphan;
+}
+
 static bool quarantine_has_expired(const struct delivery *d)
 {
     const struct store_queue_item *i = &d->attempt.i;
@@ -748,6 +781,8 @@ void delivery_begin(struct delivery *d)
         give_back_for(d, 0);
         return;
     }
+    if (report_settle(d))
+        return;
     if (d->attempt.i.flags & QUEUE_LOCAL) {
         local_settle(d);
         return;

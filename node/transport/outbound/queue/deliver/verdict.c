@@ -154,6 +154,11 @@ static Merlion__QueueLegOutcome *leg_pack(struct attempt *a, int64_t next_ms, bo
     o->next_ms = next_ms;
     o->warned = warned;
     replies_pack(a, o);
+    if (a->report) { /* unlike a delivered recipient, a failed one stays queued unless its notice is stored */
+        o->replies[0]->kind = MERLION__QUEUE_REPLY__KIND__FAILED;
+        o->notices = &a->report;
+        o->n_notices = 1;
+    }
     return o;
 }
 
