@@ -20,7 +20,7 @@ struct command {
     const char *invalid_hint; /* for ERR_INVALID from `work` */
     /* Prints more after the result, unless --json is given. */
     void (*epilogue)(const struct options *o, const json_t *data);
-    /* The exit status of a result that passes fails_if and fails_unless. */
+    /* The exit status for the verdict of a check. Work that is partly done says so itself (protocol/admin/result.h). */
     enum ctl_exit (*exit)(const json_t *data);
     bool limit_is_one_page; /* with --limit, further pages are not fetched */
     bool prints_new_leader; /* with --wait and no target, the result is known only afterwards */

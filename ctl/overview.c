@@ -71,7 +71,7 @@ void overview_all(struct buf *out)
     help_options(out);
     buf_append_str(out, "\nExit status:\n"
                         "  0  success\n"
-                        "  1  failure\n"
+                        "  1  failure; also work that is only partly done, and a check that finds a fault\n"
                         "  2  usage error\n"
                         "  3  not found\n"
                         "  4  unavailable: maild is not running, or no leader or quorum; try again\n"

@@ -6,6 +6,7 @@
 #include "ctl/prompt.h"
 #include "ctl/run.h"
 #include "ctl/show.h"
+#include "protocol/admin/result.h"
 #include "protocol/admin/loss.h"
 
 #include <stdlib.h>
@@ -157,7 +158,8 @@ void preview_print_whole(const json_t *preview)
 {
     struct buf out = {0};
 
-    if (!preview_write(preview, &out) && !json_is_false(json_object_get(preview, "ok_to_stop")))
+    if (!preview_write(preview, &out) && !json_is_false(json_object_get(preview, "ok_to_stop")) &&
+        !admin_is_incomplete(preview))
         buf_append_str(&out, "This would destroy no mail and lock out no user.\n");
     show_notes(preview, &out);
     ctl_print_escaped(stdout, buf_slice(&out));
@@ -173,12 +175,16 @@ enum ctl_exit preview_show(const struct options *o)
 
     if (rc)
         return ctl_fail(o, rc, why.text, NULL);
-    if (answer.kind == ADMIN_ERROR)
+    if (json_get_slice(answer.data, "refusal").n > 0 && !admin_is_incomplete(answer.data)) /* from 0.8.0 */
+        admin_incomplete(answer.data, json_incref(json_object_get(answer.data, "refusal")));
+    if (answer.kind == ADMIN_ERROR) {
         code = ctl_fail(o, answer.code, answer.text, answer.hint ? answer.hint : "");
-    else if (o->json)
-        ctl_data_print(o, answer.data);
-    else
+    } else if (o->json) {
+        code = ctl_data_print(o, answer.data);
+    } else {
         preview_print_whole(answer.data);
+        code = ctl_incomplete_print(o, answer.data);
+    }
     admin_answer_close(&answer);
     return code;
 }

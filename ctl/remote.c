@@ -7,6 +7,7 @@
 #include "ctl/http_client.h"
 #include "ctl/remote_options.h"
 #include "ctl/remote_steps.h"
+#include "protocol/admin/result.h"
 #include "protocol/admin/routes.h"
 
 #include <stdio.h>
@@ -169,7 +170,7 @@ static int foreign_describe(const struct response *r, struct err_detail *e)
 static int answer_take(struct response *r, struct admin_answer *answer_r, struct err_detail *e)
 {
     struct slice body = buf_slice(&r->exchange.body);
-    bool success = r->exchange.status / 100 == 2;
+    bool success = r->exchange.status / 100 == 2 || r->exchange.status == ADMIN_INCOMPLETE_HTTP_STATUS;
     if (has_type(r, "application/problem+json"))
         r->problem = json_parse(body);
     else if (success && has_type(r, "application/json"))

@@ -288,7 +288,22 @@ enum ctl_exit ctl_file_print(const struct options *o, const char *member, struct
     return CTL_OK;
 }
 
-void ctl_data_print(const struct options *o, const json_t *data)
+enum ctl_exit ctl_incomplete_print(const struct options *o, const json_t *data)
+{
+    const json_t *missing = json_object_get(data, "incomplete");
+    struct buf out = {0};
+
+    for (size_t i = 0; !o->json && i < json_array_size(missing); i++) {
+        buf_append_str(&out, "mailctl: ");
+        show_message(o->verb, slice_str(json_string_value(json_array_get(missing, i))), &out);
+        buf_append_byte(&out, '\n');
+    }
+    ctl_print_escaped(stderr, buf_slice(&out));
+    buf_close(&out);
+    return missing ? CTL_FAILED : CTL_OK;
+}
+
+enum ctl_exit ctl_data_print(const struct options *o, const json_t *data)
 {
     struct buf out = {0};
 
@@ -312,30 +327,17 @@ void ctl_data_print(const struct options *o, const json_t *data)
     }
     ctl_print_escaped(stdout, buf_slice(&out));
     buf_close(&out);
-    size_t i;
-    const json_t *missing;
-    json_array_foreach(o->json ? NULL : json_object_get(data, "incomplete"), i, missing)
-    {
-        buf_printf(&out, "mailctl: %s\n", json_string_value(missing));
-    }
-    ctl_print_escaped(stderr, buf_slice(&out));
-    buf_close(&out);
     if (!o->json && command_of(o)->epilogue)
         command_of(o)->epilogue(o, data);
+    return ctl_incomplete_print(o, data);
 }
 
-/* What was shown may be bad news, which a script is to see from the exit code. */
-static enum ctl_exit exit_of_data(const struct options *o, const json_t *data)
+/* Prints a result, and returns its exit status. */
+static enum ctl_exit result_show(const struct options *o, json_t *data)
 {
-    if (admin_is_incomplete(data))
-        return CTL_FAILED;
-    for (struct slice rest = slice_str(o->verb->fails_if); rest.n > 0;) {
-        size_t n = slice_find(rest, ' ');
-        if (json_integer_value(json_object_getn(data, (const char *)rest.p, n)) > 0)
-            return CTL_FAILED;
-        rest = slice_from(rest, n + 1);
-    }
-    if (o->verb->fails_unless && !json_get_bool(data, o->verb->fails_unless))
+    const bool passes = admin_result_judge(o->verb, data);
+
+    if (ctl_data_print(o, data) != CTL_OK || !passes)
         return CTL_FAILED;
     return command_of(o)->exit ? command_of(o)->exit(data) : CTL_OK;
 }
@@ -369,8 +371,7 @@ static enum ctl_exit work(const struct options *o)
 
     if (rv != 0)
         return fail(o, rv, detail.text, rv == ERR_INVALID ? command_of(o)->invalid_hint : NULL);
-    ctl_data_print(o, data);
-    enum ctl_exit code = exit_of_data(o, data);
+    enum ctl_exit code = result_show(o, data);
     json_decref(data);
     return code;
 }
@@ -383,9 +384,7 @@ static enum ctl_exit answer_take(const struct options *o, const struct admin_ans
         return fail(o, a->code, a->text, a->hint ? a->hint : hint_of(o, a->code));
     if (waits_before_printing(o) && removal_wait(o, a->data, &detail) != 0)
         return fail(o, ERR_TIMEOUT, detail.text, "Keep the node running: it may still count toward the quorum.");
-    if (!is_known_later(o))
-        ctl_data_print(o, a->data);
-    return exit_of_data(o, a->data);
+    return is_known_later(o) && !admin_is_incomplete(a->data) ? CTL_OK : result_show(o, a->data);
 }
 
 static void progress_show(const json_t *progress)
@@ -425,6 +424,9 @@ static int rest_ask(struct connection *c, const struct admin_verb *verb, json_t 
         } else if (rv == 0) {
             json_array_extend(json_object_get(first->data, verb->rows), json_object_get(next.data, verb->rows));
             json_array_extend(json_object_get(first->data, "notes"), json_object_get(next.data, "notes"));
+            const json_t *missing = json_object_get(next.data, "incomplete");
+            for (size_t i = 0; i < json_array_size(missing); i++)
+                admin_incomplete(first->data, json_incref(json_array_get(missing, i)));
             if ((after = json_object_get(next.data, "after")))
                 json_object_set(first->data, "after", after);
             admin_answer_close(&next);

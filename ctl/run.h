@@ -16,8 +16,10 @@ enum ctl_exit ctl_fail_lines(const struct options *o, int code, const char *erro
 void ctl_print_escaped(FILE *to, struct slice text);
 /* The same for text with CRLF line ends and tabs, which are kept. The last line is ended. */
 void ctl_print_lines(FILE *to, struct slice text);
-/* Prints a command's result: as JSON, or as the table of verbs describes it. */
-void ctl_data_print(const struct options *o, const json_t *data);
+/* Prints a command's result: as JSON, or as the table of verbs describes it. Returns CTL_FAILED if it is partly done. */
+enum ctl_exit ctl_data_print(const struct options *o, const json_t *data);
+/* The last part of that: what is missing goes to standard error, unless --json is given. */
+enum ctl_exit ctl_incomplete_print(const struct options *o, const json_t *data);
 /* Prints a generated file as it is, or with --json as that member of an object. */
 enum ctl_exit ctl_file_print(const struct options *o, const char *member, struct slice text);
 

@@ -5,6 +5,7 @@
 #include "ctl/connection.h"
 #include "ctl/preview.h"
 #include "ctl/run.h"
+#include "protocol/admin/result.h"
 
 int setting_pairs_parse(struct options *o, const char *const *words, unsigned n, struct err_detail *e)
 {
@@ -60,6 +61,7 @@ enum ctl_exit setting_pairs_run(const struct options *o)
     struct options one = *o;
     struct err_detail e;
     json_t *results = json_array();
+    bool is_incomplete = false;
     int rc = 0;
     for (size_t i = 0; rc == 0 && (one.args = json_array_get(o->pairs, i)); i++)
         rc = pair_check(&one, results, &e);
@@ -73,13 +75,14 @@ enum ctl_exit setting_pairs_run(const struct options *o)
             printf("%s: ", json_get_string(one.args, "name"));
         else if (!o->preview)
             rc = pair_ask(&one, "settings set", results, &e);
+        is_incomplete |= admin_is_incomplete(json_array_get(results, i));
         if (rc == 0 && !o->json)
             o->preview ? preview_print_whole(json_array_get(results, i))
-                       : ctl_data_print(&one, json_array_get(results, i));
+                       : (void)ctl_data_print(&one, json_array_get(results, i));
     }
     json_t *data = json_pack("{s:o}", "settings", results);
     if (rc == 0 && o->json)
         ctl_data_print(o, data);
     json_decref(data);
-    return rc ? ctl_fail(o, rc, e.text, hint) : CTL_OK;
+    return rc ? ctl_fail(o, rc, e.text, hint) : is_incomplete ? CTL_FAILED : CTL_OK;
 }

@@ -93,7 +93,7 @@ static enum ctl_exit script_upload(const struct options *o, struct slice text)
     else if (answer.kind == ADMIN_ERROR)
         code = ctl_fail(o, answer.code, answer.text, answer.hint);
     else
-        ctl_data_print(o, answer.data);
+        code = ctl_data_print(o, answer.data);
     admin_answer_close(&answer);
     connection_close(&c);
     return code;

@@ -10,6 +10,7 @@
 #include "node/admin/zone_rules.h"
 #include "node/core/runtime/address.h"
 #include "node/core/runtime/frame.h"
+#include "protocol/admin/result.h"
 #include "replication/health.h"
 #include "replication/zone_barrier.h"
 #include "store/audit.h"
@@ -92,6 +93,8 @@ int admin_take(struct admin_call *c, struct buf *read_r)
 
 static void call_succeed(struct admin_call *c, json_t *data)
 {
+    if (!c->request.preview)
+        admin_result_judge(c->request.verb, data);
     audit_call_end(c, NULL, data);
     struct admin_client *client = call_detach(c);
     if (client)

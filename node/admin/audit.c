@@ -11,6 +11,7 @@
 #include "node/core/trace/audit_event.h"
 #include "node/core/trace/keys.h"
 #include "node/core/trace/trace.h"
+#include "protocol/admin/result.h"
 
 #include <stdio.h>
 
@@ -179,7 +180,7 @@ static void call_describe(const struct admin_call *c, const char *command, const
 {
     const struct admin_request *r = &c->request;
     const json_t *result = c->audit.words;
-    bool failed = why && strcmp(why, AUDIT_STARTED) != 0;
+    bool failed = why && strcmp(why, AUDIT_STARTED) != 0 && strcmp(why, AUDIT_INCOMPLETE) != 0;
     begin(c, c->audit.id, command, why, n);
     /* Before the arguments: if a domain finds no room, neither does the argument that names it. */
     struct domain_notes domains = {.note = n};
@@ -395,6 +396,8 @@ void audit_call_end(struct admin_call *c, const char *why, const json_t *data)
         }
         return;
     }
+    if (admin_is_incomplete(data))
+        why = AUDIT_INCOMPLETE;
     /* With the id of an earlier record, this one is replicated only if that one was not. */
     bool repeats = c->audit.state == AUDIT_PROPOSED || (c->audit.state == AUDIT_APPLIED && !why) ||
                    (why && strcmp(why, AUDIT_STARTED) == 0);

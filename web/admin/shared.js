@@ -109,7 +109,7 @@ export async function report(result, done, then) {
     return;
   const notes = consoleNotes(result);
   if (notes)
-    await inform(done, notes);
+    await inform(result.incomplete ? "Partly done" : done, notesOf({ notes: result.incomplete }), notes);
   else
     toast(done);
   await then();

@@ -4,6 +4,7 @@ import { translateError } from "./errors.js";
 import { t } from "./i18n.js";
 
 const PREFIX = "/api/v1";
+const PARTLY_DONE = 424; // the body is the result, and its member `incomplete` says what is missing
 const UNREAD_BODY_BYTES = 64 * 1024;
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000, 3000]; // a load balancer needs a moment to notice that a node is gone
 
@@ -64,6 +65,7 @@ export const hooks = {
   sessionEnded: () => {},
   enrollmentRequired: () => {},
   changedInOneZone: () => {},
+  partlyDone: (/** @type {string[]} */ _missing) => {},
   hasUnsavedInput: () => false,
   reauthenticate: () => Promise.resolve(false),
   approve: (/** @type {() => Promise<Api.Result<"preview">>} */ _preview) => Promise.resolve(true),
@@ -177,6 +179,8 @@ async function send(route, args, signal, onEvent, read) {
     headers.set("X-CSRF-Token", current.csrf);
   try {
     const response = await fetch(url, { method: route.method, headers, body, signal });
+    if (response.status === PARTLY_DONE)
+      return await response.json();
     if (!response.ok)
       throw problemOf(response.status, await response.json().catch(() => ({})), route.path);
     if (read)
@@ -217,6 +221,8 @@ export async function request(route, args = {}, { onProgress, signal, read } = {
       const result = await send(route, args, signal, onProgress && ((_, data) => onProgress(data)), read);
       if (result?.one_zone && !args.dry_run)
         hooks.changedInOneZone();
+      if (result?.incomplete && !("refusal" in result)) // the operation itself reports what its preview has foreseen
+        hooks.partlyDone(result.incomplete);
       return /** @type {Result} */ (result);
     } catch (error) {
       const unreachable = error instanceof Problem && [0, 502, 504].includes(error.status);

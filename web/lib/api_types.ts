@@ -17,7 +17,7 @@ declare global {
     /** An operation with its arguments. */
     type Call = { [Name in Operation]: [Name, Args<Name>] }[Operation];
     /** What any result may have. */
-    type Remarks = { notes?: string[]; silent?: string[]; one_zone?: boolean };
+    type Remarks = { notes?: string[]; incomplete?: string[]; silent?: string[]; one_zone?: boolean };
     /** A progress event. Which members it has depends on the operation. */
     type Progress = Partial<{ what: string; bodies: number; bytes: number; total: number; done: number; of: number; passwords: Row<"apply", "passwords">[] }>;
 

@@ -127,7 +127,7 @@ function reasonOf(error) {
 async function report(summary, outcomes) {
   /** @type {(texts: (outcome: Outcome) => string[]) => [string, string][]} */
   const entries = texts => outcomes.flatMap(outcome => texts(outcome).map(text => /** @type {[string, string]} */ ([outcome.name, text])));
-  const failed = entries(({ error }) => error ? [reasonOf(error)] : []);
+  const failed = entries(({ result, error }) => error ? [reasonOf(error)] : result?.incomplete ?? []);
   const left = entries(({ result, error }) => result || error ? [] : ["Stopped before their turn."]);
   const notes = entries(({ result }) => (result?.notes ?? []).filter(note => note && !isForCommandLine(note)).map(sentence));
   const notices = [
@@ -169,7 +169,7 @@ export async function runBatch({ operation, items, noun, verb, done, description
   if (!confirmed)
     return [];
   const outcomes = await withProgress(title, wanted, args => /** @type {Promise<Api.Remarks>} */ (call(operation, args, { confirmed: true })));
-  const succeeded = outcomes.filter(({ result }) => result).map(({ name }) => name);
+  const succeeded = outcomes.filter(({ result }) => result && !result.incomplete).map(({ name }) => name);
   await report(`${done} ${succeeded.length < wanted.length ? `${number(succeeded.length)} of ` : ""}${count(wanted.length, noun)}.`, outcomes);
   return succeeded;
 }

@@ -138,11 +138,25 @@ function showToast(item) {
   area.append(item);
 }
 
+let isPartlyDone = false; // what the user has last clicked on
+
+/**
+ * Shows what a result lacks, instead of the confirmation that the screen gives for it.
+ * @param {string[]} missing
+ */
+export function showPartlyDone(missing) {
+  isPartlyDone = true;
+  addEventListener("click", () => { isPartlyDone = false; }, { capture: true, once: true });
+  showWarning(missing.join(" "));
+}
+
 /**
  * A short confirmation that disappears by itself.
  * @param {string} text
  */
 export function toast(text) {
+  if (isPartlyDone)
+    return;
   const item = h("p", { class: "toast" }, text);
   showToast(item);
   setTimeout(() => item.remove(), 6000);

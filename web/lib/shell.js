@@ -1,7 +1,7 @@
 // The frame around all screens: login, navigation and routing by the fragment of the URL.
 
 import { Problem, can, hooks, request, session, setSession } from "./api.js";
-import { button, empty, errorNotice, notice, page, showWarning } from "./components.js";
+import { button, empty, errorNotice, notice, page, showPartlyDone, showWarning } from "./components.js";
 import { approve } from "./dialogs.js";
 import { fill, h } from "./dom.js";
 import { enrollmentPage } from "./enrollment.js";
@@ -77,6 +77,7 @@ export class Shell {
     hooks.enrollmentRequired = () => void this.start();
     hooks.changedInOneZone = () =>
       showWarning(t("This change is in effect, but only one data center has it so far. If that one fails, you may have to make the change again."));
+    hooks.partlyDone = showPartlyDone;
     hooks.reauthenticate = reauthenticate;
     hooks.approve = approve;
     window.addEventListener("hashchange", () => currentPath()[0] === "link" ? this.start() : this.signedIn && this.showRoute());

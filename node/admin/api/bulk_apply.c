@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/escape.h"
 #include "node/admin/api/request.h"
+#include "protocol/admin/result.h"
 #include "protocol/csv/apply_input.h"
 #include "protocol/csv/text_encoding.h"
 
@@ -95,6 +96,9 @@ static void array_write(const char *name, const struct buf *elements, struct buf
 
 static void body_build(struct upload *u)
 {
+    if (json_get_int(u->result, "error_count") > 0 && !admin_is_incomplete(u->result))
+        admin_incomplete(u->result, json_string(u->dry_run ? "The file has errors, and would be refused."
+                                                           : "Some changes were not made: see the errors."));
     char *members = json_dumps(u->result, JSON_COMPACT | JSON_EMBED);
 
     ENSURE(members);
@@ -146,7 +150,8 @@ static void body_send(const struct upload *u)
     if (is_streaming(u))
         http_call_stream_end(r->call);
     else
-        http_call_respond(r->call, 200, "application/json", buf_slice(&u->body));
+        http_call_respond(r->call, admin_is_incomplete(u->result) ? ADMIN_INCOMPLETE_HTTP_STATUS : 200,
+                          "application/json", buf_slice(&u->body));
     api_request_free(r);
 }
 
@@ -214,6 +219,8 @@ static int plan_run(struct upload *u)
     if (rc)
         return rc;
     json_int_t wrong = json_get_int(u->co->data, "wrong");
+    if (wrong == 0 && admin_is_incomplete(u->co->data))
+        json_object_set(u->result, "incomplete", json_object_get(u->co->data, "incomplete"));
     json_object_set_new(u->result, "made", json_integer(json_get_int(u->co->data, "made")));
     json_object_set_new(u->result, "error_count", json_integer(wrong));
     if (wrong == 0)

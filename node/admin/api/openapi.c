@@ -26,11 +26,14 @@ static const char skeleton[] =
     "Requests other "
     "than GET also need the header X-CSRF-Token, with the `csrf` of the session.'}},"
     "   'schemas':{},"
-    "   'responses':{'Problem':{'description':'The request failed (RFC 9457).',"
+    "   'responses':{'Incomplete':{'description':'The operation is only partly done, or the preview of it would be "
+    "refused. The body is the whole result, as for status 200, and `incomplete` says what is missing.',"
+    "     'content':{'application/json':{'schema':{'$ref':'#/components/schemas/Incomplete'}}}},"
+    "    'Problem':{'description':'The request failed (RFC 9457).',"
     "     'content':{'application/problem+json':{'schema':{'$ref':'#/components/schemas/Problem'}}}}}}}";
 
 static const char events_schema[] = "{'type':'string', 'description':'Server-sent events: any number of `progress`, "
-                                    "then `result` or `problem`. Their data is JSON.'}";
+                                    "then `result` or `problem`. Their data is JSON. A `result` with `incomplete` is only partly done.'}";
 
 static json_t *checked(json_t *schema)
 {
@@ -172,8 +175,9 @@ static void operation_add(void *arg, const struct api_target *t)
         verb_describe(operation, t);
     else
         endpoint_describe(operation, t);
-    json_object_set_new(json_object_get(operation, "responses"), "default",
-                        json_pack("{s:s}", "$ref", "#/components/responses/Problem"));
+    json_object_update_new(json_object_get(operation, "responses"),
+                           json_pack("{s:{s:s}, s:{s:s}}", "424", "$ref", "#/components/responses/Incomplete",
+                                     "default", "$ref", "#/components/responses/Problem"));
     snprintf(path, sizeof path, API_PREFIX "%s", t->path);
     if (!json_object_get(paths, path))
         json_object_set_new(paths, path, json_object());
@@ -189,6 +193,7 @@ static void document_write(void)
     json_t *schemas = json_object_get(json_object_get(root, "components"), "schemas");
     json_object_set_new(schemas, "Problem",
                         checked(route_schema_parse("{type, title, status:int, detail, code, hint?}")));
+    json_object_set_new(schemas, "Incomplete", checked(route_schema_parse("{incomplete:[string]}")));
     json_object_set_new(schemas, "Events", checked(route_schema_load(events_schema)));
     api_targets_each(NULL, operation_add, json_object_get(root, "paths"));
     document = json_dumps(root, JSON_COMPACT);

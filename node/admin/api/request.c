@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/json.h"
 #include "node/core/runtime/client.h"
+#include "protocol/admin/result.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -142,7 +143,7 @@ static void finish(struct api_request *r, int status, const char *type, const ch
 
 void api_respond(struct api_request *r, int status, json_t *data)
 {
-    finish(r, status, "application/json", "result", data);
+    finish(r, admin_is_incomplete(data) ? ADMIN_INCOMPLETE_HTTP_STATUS : status, "application/json", "result", data);
 }
 
 /* With the type "about:blank", the title is the status's phrase (RFC 9457 section 4.2.1). */

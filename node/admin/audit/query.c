@@ -5,6 +5,7 @@
 #include "node/admin/refusal.h"
 #include "node/identity/directory/domain_tenure.h"
 #include "node/core/trace/audit_event.h"
+#include "protocol/admin/result.h"
 
 #include <stdlib.h>
 
@@ -59,7 +60,8 @@ static bool is_visible(const struct audit_query *q, struct store_view *v, const 
         return true;
     bool if_done = r->domains.n > 0 && r->domains.p[0] == 0;
     struct slice domains = slice_from(r->domains, if_done);
-    if (if_done && !slice_eq(r->outcome, SLICE_LITERAL(AUDIT_DONE)))
+    if (if_done && !slice_eq(r->outcome, SLICE_LITERAL(AUDIT_DONE)) &&
+        !slice_eq(r->outcome, SLICE_LITERAL(AUDIT_INCOMPLETE)))
         return false;
     for (struct slice rest = domains; rest.n > 0; rest = slice_from(rest, slice_find(rest, 0) + 1))
         if (!was_in_reach(q, v, r, slice_first(rest, slice_find(rest, 0))))

@@ -349,7 +349,7 @@ static void export(struct admin_call *c)
  * `records` returns a piece of the changes as {records, more}: see apply_record.h. */
 ADMIN_OPERATION(user_import, 550, apply,
     .name = "user import",
-    .audit = AUDIT_IMPORT,
+    .audit = AUDIT_IMPORT, .fails_if = "wrong",
     .summary = "Add and update users and aliases from a CSV file",
     .about = "Works like `mailctl apply` with a CSV table, but can change only users and aliases, so domain "
              "administrators may run it for their domains. The header line names the columns: `user`, `name`, "
@@ -378,7 +378,7 @@ ADMIN_OPERATION(user_import, 550, apply,
  * or its errors. */
 ADMIN_OPERATION(apply, 1630, apply,
     .name = "apply",
-    .audit = AUDIT_IMPORT,
+    .audit = AUDIT_IMPORT, .fails_if = "wrong",
     .summary = "Provision domains, users, aliases and settings from a file",
     .about =
         "The file has one JSON object per line. Empty lines and lines that start with # are ignored. `mailctl export` "

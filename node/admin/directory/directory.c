@@ -519,7 +519,7 @@ ADMIN_OPERATION(directory_test, 810, directory_test,
     .name = "directory test",
     .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_NONE,
-    .fails_if = "failed",
+    .fails_if = "failed", .checks = true,
     .summary = "Check a domain's directory step by step",
     .about = "From this node, connects to each server, starts TLS, binds as the service account, and searches for users "
              "and groups. With USER, it also shows how that entry is mapped. With `--login` or `--password-stdin`, it "

@@ -294,7 +294,7 @@ ADMIN_OPERATION(oidc_test, 1000, oidc_test,
     .barrier = BARRIER_REQUIRED,
     .format = 3,
     .zones = ZONE_NEED_NONE,
-    .fails_unless = "passed",
+    .fails_unless = "passed", .checks = true,
     .summary = "Check a domain's OpenID provider, and explain a token",
     .about = "This node fetches the discovery document and the signing keys, and tries the introspection client. "
              "Nothing cached is used. With `--token-file`, it also says why that access token is accepted or "

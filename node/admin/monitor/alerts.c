@@ -151,7 +151,7 @@ ADMIN_OPERATION(alert_test, 57, alert_test,
     .rows = "channels",
     .columns = {{"name", "CHANNEL", ADMIN_TEXT}, {"kind", "KIND", ADMIN_TEXT}, {"result", "RESULT", ADMIN_TEXT},
                 {"error", "ERROR", ADMIN_TEXT}},
-    .fails_if = "failed",
+    .fails_if = "failed", .checks = true,
     .destroys = NOTHING,
     .route = {"POST", "/alerts/test", "{node, failed:int, channels:[{name, kind, result, error:string|null}]}"},
     .access = {ADMINISTRATORS_ONLY})

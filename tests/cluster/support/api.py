@@ -3,6 +3,7 @@
     api = Api.with_token(node, "--role", "helpdesk")        # or Api(node), then api.login(address, password)
     api.call("user show", address="ann@example.org")        # the result; raises Problem
     api.refused("user remove", address="ann@example.org")   # the Problem; fails if the call succeeds
+    api.partly("undelete", user="room@example.org")         # the result; fails unless it is partly done
     api.on(other_node).call("user list")                    # the same credentials elsewhere
 """
 import contextlib
@@ -22,6 +23,7 @@ from support.totp import App, login_code
 PREFIX = "/api/v1"
 COOKIE = "__Host-merlion"
 TIMEOUT_S = 60
+PARTLY_DONE = 424
 
 
 class Problem(Failure):
@@ -31,6 +33,14 @@ class Problem(Failure):
         super().__init__(f"{operation}: {body}")
         self.status, self.code, self.detail, self.hint = body["status"], body["code"], body["detail"], body.get("hint")
         self.body, self.headers = body, headers
+
+
+class PartlyDone(Failure):
+    """A result that has `incomplete`."""
+
+    def __init__(self, operation, result):
+        super().__init__(f"{operation} is partly done: {result}")
+        self.result = result
 
 
 class Response:
@@ -172,6 +182,9 @@ class Api:
         match = content.get(media_type, content.get(f"{(media_type or '').split('/')[0]}/*"))
         check(match is not None or not value, f"{name}: the OpenAPI document lacks the media type {media_type}")
         if match and media_type == "application/json":
+            if isinstance(value, dict) and "incomplete" in value:
+                self.validate(name, {"incomplete": value["incomplete"]}, self.document()["components"]["schemas"]["Incomplete"])
+                value = {key: member for key, member in value.items() if key != "incomplete"}
             self.validate(name, value, match["schema"])
         self.validated.add(name)
 
@@ -181,7 +194,11 @@ class Api:
         if response.type == "application/problem+json":
             raise Problem(operation, response.json(), response.headers)
         value = response.json() if response.type == "application/json" else response.body
-        self.result_validate(operation, response.status, response.type, value)
+        is_partly = response.status == PARTLY_DONE
+        self.result_validate(operation, 200 if is_partly else response.status, response.type, value)
+        check(is_partly == (isinstance(value, dict) and "incomplete" in value), f"{operation}: status {response.status} with {value}")
+        if is_partly:
+            raise PartlyDone(operation, value)
         if isinstance(value, dict) and "csrf" in value:
             self.csrf = value["csrf"]
         return value
@@ -192,6 +209,13 @@ class Api:
         except Problem as problem:
             return problem
         raise Failure(f"{operation} {args} is not refused: {result}")
+
+    def partly(self, operation, /, **args):
+        try:
+            result = self.call(operation, **args)
+        except PartlyDone as partly:
+            return partly.result
+        raise Failure(f"{operation} {args} is not partly done: {result}")
 
     def pages(self, operation, /, **args):
         """Yields each page of a list."""
