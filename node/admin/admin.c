@@ -1,4 +1,5 @@
 #include "node/admin/admin.h"
+#include "node/admin/dry_run.h"
 #include "node/identity/access/access.h"
 #include "node/admin/audit.h"
 
@@ -196,7 +197,8 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
         hint = elsewhere.text;
     const char *recorded = code == ERR_INVALID && audit_may_have_mistyped_secret(&c->request) ? "invalid value" : text;
     audit_call_end(c, recorded, NULL);
-    log_event(LOG_INFO, "admin refused", LOG_S("verb", c->request.verb->name), LOG_E("code", code),
+    if (!c->request.preview || c->denied)
+        log_event(LOG_INFO, "admin refused", LOG_S("verb", c->request.verb->name), LOG_E("code", code),
               LOG_S("error", recorded), LOG_S("actor", c->principal.name), LOG_S("client", c->address));
     struct admin_client *client = call_detach(c);
     if (client)
@@ -297,17 +299,25 @@ static bool call_authorize(struct admin_call *c)
 static void handler_run(struct admin_call *c)
 {
     const struct admin_verb *verb = c->request.verb;
-    if (c->request.preview)
-        admin_preview_of(verb)(c);
-    else if (verb->format == 0 || admin_format_available(c, verb->format))
+    if (verb->format == 0 || admin_format_available(c, verb->format))
         admin_handler_of(verb)(c);
+}
+
+static void preview_run(struct admin_call *c)
+{
+    if (strcmp(c->request.verb->preview, "drain") == 0) /* it looks for the node itself */
+        admin_preview_of(c->request.verb)(c);
+    else
+        admin_dry_run(c, handler_run);
 }
 
 /* Every preview follows a barrier. */
 static void call_dispatch(struct admin_call *c)
 {
-    enum admin_barrier barrier = c->request.preview ? BARRIER_REQUIRED : c->request.verb->barrier;
-    if (barrier == BARRIER_REQUIRED)
+    enum admin_barrier barrier = c->request.verb->barrier;
+    if (c->request.preview)
+        admin_synced(c, preview_run);
+    else if (barrier == BARRIER_REQUIRED)
         admin_synced(c, handler_run);
     else if (barrier == BARRIER_IF_POSSIBLE)
         admin_synced_if_possible(c, handler_run);
@@ -524,7 +534,10 @@ static void call_proposed(struct proposal *proposal, int status, const Merlion__
     } else if (r->status) {
         admin_fail(c, r->status, p->hint, "%s",
                    r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(r->status));
-    } else {
+    } else if (c->request.preview && !proposal->propose.one_zone && c->request.verb->zones == ZONE_NEED_TWO &&
+               replication_zone_refuses(c->host->services->replication)) {
+        admin_fail(c, ERR_UNAVAILABLE, NULL, "the cluster takes no changes now");
+    } else if (!admin_dry_run_ends(c)) {
         const char *name = admin_arg_string(&c->request, p->name_key);
         json_t *data = json_pack("{s:s}", p->name_key, name ? name : "");
         audit_call_applied(c);

@@ -12,6 +12,7 @@
 #include "node/core/trace/keys.h"
 #include "node/core/trace/trace.h"
 #include "protocol/admin/result.h"
+#include "replication/dry_run.h"
 
 #include <stdio.h>
 
@@ -251,9 +252,11 @@ void audit_propose(const struct admin_call *c, struct note *n, struct proposal *
         recorded.audit = audit_note_pack(&view, &arena);
         previous_record(c, &recorded, &arena);
     }
+    if (c->request.preview)
+        recorded.time_ms = replication_time_ms(c->host->services->replication);
     proposal_prepare(p, &c->host->loop->queue, &recorded, 0, done);
     p->propose.one_zone |= zone_need_of_request(&c->request) == ZONE_NEED_ONE;
-    replication_propose(c->host->services->replication, &p->propose);
+    (c->request.preview ? replication_dry_run : replication_propose)(c->host->services->replication, &p->propose);
     arena_close(&arena);
 }
 

@@ -117,7 +117,7 @@ int admin_try(struct admin_call *c, const admin_command *command, struct admin_o
 {
     const Merlion__Result *r;
     *outcome_r = (struct admin_outcome){0};
-    if (stop_check(c, &outcome_r->why))
+    if (stop_check(c, &outcome_r->why) || c->request.preview)
         return ERR_CANCELED;
     int rc = frame_propose(step_frame(c), command, 0, &r);
     *outcome_r = (struct admin_outcome){.refused = r && rc, .id = r ? r->id : 0};
@@ -161,6 +161,10 @@ int admin_invoke(struct admin_call *c, const struct principal *actor, const char
         .ok = invocation_ok, .error = invocation_error, .progress = invocation_progress};
     struct invocation i = {.client = {.transport = &transport, .address = c->address}, .call = c, .why = e};
     struct admin_request request = {.verb = admin_verb_find(verb), .args = args};
+    if (c->request.preview) {
+        json_decref(args);
+        return err_set(e, ERR_CANCELED, "this is a dry run");
+    }
     memcpy(request.by, c->request.by, sizeof request.by);
     admin_run(c->host, &i.client, actor, &request);
     admin_wait(c);

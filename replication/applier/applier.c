@@ -3,6 +3,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/wait.h"
+#include "replication/replication.h"
+#include "store/dry_run.h"
 #include "store/repack.h"
 
 #include <errno.h>
@@ -88,6 +90,20 @@ static void repack_serve(struct applier *a)
     pthread_mutex_lock(&a->lock);
 }
 
+/* One at a time, so that previews cannot hold up the log. */
+static void dry_run_serve(struct applier *a)
+{
+    struct propose *p = a->dry_runs;
+    const bool can_run = !a->stop && !a->failed;
+    if (!p)
+        return;
+    a->dry_runs = p->impl;
+    pthread_mutex_unlock(&a->lock);
+    p->status = can_run ? store_dry_run(a->c.store, p->command, &p->result) : ERR_UNAVAILABLE;
+    task_post(p->home, &p->task);
+    pthread_mutex_lock(&a->lock);
+}
+
 static void *run(void *arg)
 {
     struct applier *a = arg;
@@ -95,13 +111,16 @@ static void *run(void *arg)
     pthread_mutex_lock(&a->lock);
     while (!a->stop) {
         housekeeping(a);
+        dry_run_serve(a);
         repack_serve(a);
         if (a->going && (applier_level_step(a) || applier_nowhere_step(a) || applier_batch_step(a)))
             continue;
-        if ((a->going && applier_gap_apply(a)) || a->stop)
+        if ((a->going && applier_gap_apply(a)) || a->stop || a->dry_runs)
             continue;
         wait_until(&a->wake, &a->lock, a->housekeeping_ms);
     }
+    while (a->dry_runs)
+        dry_run_serve(a);
     pthread_mutex_unlock(&a->lock);
     return NULL;
 }
@@ -237,6 +256,15 @@ void applier_import(struct applier *a, struct store_import *i, const struct stor
     ENSURE(!a->import);
     a->import = i;
     a->import_position = *p;
+    pthread_cond_signal(&a->wake);
+    pthread_mutex_unlock(&a->lock);
+}
+
+void applier_dry_run(struct applier *a, struct propose *p)
+{
+    pthread_mutex_lock(&a->lock);
+    p->impl = a->dry_runs;
+    a->dry_runs = p;
     pthread_cond_signal(&a->wake);
     pthread_mutex_unlock(&a->lock);
 }

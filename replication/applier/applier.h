@@ -71,6 +71,10 @@ bool applier_restore(struct applier *a, uint64_t index, uint64_t *copy_r);
 /* The copy of a peer's store; taken. It is swapped in as soon as the own log reaches it. */
 void applier_import(struct applier *a, struct store_import *i, const struct store_position *p);
 
+struct propose;
+/* replication_dry_run. Any thread, before applier_stop. */
+void applier_dry_run(struct applier *a, struct propose *p);
+
 struct applier_result {
     struct applier_result *next;
     uint64_t seq, index, modseq;

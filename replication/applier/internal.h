@@ -47,6 +47,7 @@ struct applier {
     unsigned digests_n;
     struct body_hash nowhere[APPLIER_NOWHERE];
     unsigned nowhere_n;
+    struct propose *dry_runs; /* linked by `impl` */
 
     /* Applier thread. */
     uint64_t replay_until; /* entries up to here were applied before the start: only their bodies are looked at */

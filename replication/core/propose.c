@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "replication/core/cluster_time.h"
 #include "replication/core/propose.h"
+#include "replication/dry_run.h"
 
 enum { RETRY_MS = 20, RETRY_NOSPACE_MS = 200, FORWARD_HEAD = 16 };
 
@@ -227,6 +228,11 @@ void replication_propose(struct replication *r, struct propose *p)
     x->asked_us = clock_steady_us();
     p->impl = x;
     task_post(&r->loop.queue, &x->task);
+}
+
+void replication_dry_run(struct replication *r, struct propose *p)
+{
+    applier_dry_run(r->applier, p);
 }
 
 /* ---- internal ---- */

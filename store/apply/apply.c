@@ -9,6 +9,7 @@
 #include "store/apply/sieve_state.h"
 #include "store/apply/submission_state.h"
 #include "store/apply/tiering_state.h"
+#include "store/dry_run.h"
 #include "store/migration.h"
 #include "store/queue.h"
 #include "store/apply/mirror_state.h"
@@ -358,6 +359,28 @@ int store_try(struct store *s, uint64_t index, uint64_t term, struct slice entry
     int rc = store_apply(s, index, term, entry);
     s->trial = NULL;
     t->running = false;
+    return rc;
+}
+
+int store_dry_run(struct store *s, struct slice command, struct bytes **result_r)
+{
+    ProtobufCAllocator allocator = {arena_allocate, arena_release, &s->command_arena};
+    const struct store_events events = s->events;
+    Merlion__Result r = MERLION__RESULT__INIT;
+    int rc = store_batch_begin(s);
+    if (rc)
+        return rc;
+    const Merlion__Command *c = merlion__command__unpack(&allocator, command.n, command.p);
+    ENSURE(c);
+    s->events = (struct store_events){};
+    s->modseq = (++s->index + s->modseq_offset) * ENTRY_COMMANDS_MAX;
+    s->st.time_ms = c->time_ms > s->st.time_ms ? c->time_ms : s->st.time_ms;
+    s->actor = c->actor;
+    run(s, c, &r);
+    rc = s->failed;
+    *result_r = rc ? nullptr : bytes_copy(result_pack(s, &r));
+    store_batch_abort(s);
+    s->events = events;
     return rc;
 }
 

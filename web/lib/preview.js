@@ -34,5 +34,8 @@ export function effectNotices({ effects, complete, irreversible }) {
  * @returns {HTMLElement} an area that loads the preview
  */
 export function previewArea(operation, args) {
-  return loaded(async () => effectNotices(await preview(operation, args)));
+  return loaded(async () => {
+    const result = await preview(operation, args);
+    return result.refusal ? notice("danger", `This would be refused: ${result.refusal}.`) : effectNotices(result);
+  });
 }

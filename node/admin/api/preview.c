@@ -25,7 +25,7 @@ const struct api_endpoint api_preview_endpoints[] = {
      .request_schema = "{'type':'object','description':'All parameters of the operation, including those of its path'}",
      .response_schema =
          "{'type':'object','required':['effects','complete'],'properties':{'complete':{'type':'boolean'},"
-         "'refusal':{'type':'string','description':'Of settings set: why the value would be refused, or empty'},"
+         "'refusal':{'type':'string','description':'Why the operation would be refused, or empty'},"
          "'irreversible':{'type':'string','description':'What the operation deletes, if no other brings it back'},"
          "'name':{'type':'string'},'ok_to_stop':{'type':'boolean'},'notes':{'type':'array','items':{'type':'string'}},"
          "'risks':{'type':'array','items':{'type':'object','required':['code','text'],"

@@ -92,11 +92,8 @@ ADMIN_COROUTINE(drill_foresee)
                                 moves));
     effect_add(c, &p, "duration",
                json_sprintf("The drill takes about %zu s, and its pauses count against uptime", seconds));
-    if (admin_format(c) < STORE_FORMAT_DRILL)
-        err_set(&refusal, 0, "it needs data format %d; see mailctl upgrade finalize", STORE_FORMAT_DRILL);
-    if (refusal.text[0])
-        effect_add(c, &p, "refused", json_sprintf("It would be refused now: %s", refusal.text));
-    admin_ok(c, preview_finish(&p));
+    json_object_update_new(admin_result(c), preview_finish(&p));
+    admin_done(c);
 }
 admin_handler *const admin_preview_cluster_drill = drill_foresee;
 

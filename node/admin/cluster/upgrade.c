@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "node/admin/admin.h"
 #include "node/admin/common/commands.h"
+#include "node/admin/dry_run.h"
 #include "node/core/cluster/emailid.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/cluster/upgrade.h"
@@ -63,6 +64,8 @@ static void raise_to(struct admin_call *c, uint32_t format)
 {
     COMMAND(FormatRaise, format_raise, FORMAT_RAISE);
     struct store_position p;
+    if (admin_dry_run_ends(c))
+        return;
     store_position(c->host->services->store, &p);
     log_event(LOG_INFO, "raising the command format", LOG_U("from", p.format), LOG_U("to", format));
     op.format = format;

@@ -13,8 +13,8 @@
  *     }
  *     ADMIN_PREVIEW(lock, lock_count)
  *
- * A request that the operation would refuse needs no check here: without effects nothing is asked, and the operation reports the
- * error. Counters run on a compute thread, after a read barrier. */
+ * A request that the operation would refuse needs no check here: a dry run of its handler comes first and reports that. So the handler
+ * must follow the rules of node/admin/dry_run.h. Counters run on a compute thread, after a read barrier. */
 #ifndef NODE_ADMIN_PREVIEW_H
 #define NODE_ADMIN_PREVIEW_H
 

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "node/admin/dry_run.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/steps.h"
@@ -169,7 +170,7 @@ static void sync_now(struct admin_call *c)
                                  admin_text(slice_str(c->principal.name)), "dry_run", admin_arg_bool(r, "dry_run"),
                                  "allow_removals", (json_int_t)admin_arg_size(r, "allow_removals"));
     bool valid = domain_take(c, v, question) && adopt_take(c, v, question);
-    if (valid)
+    if (valid && !admin_dry_run_ends(c))
         poll_begin(c, question);
     else
         json_decref(question);
@@ -180,7 +181,7 @@ static void directory_sync(struct admin_call *c)
     const char *after = admin_arg_string(&c->request, "after");
     if (after || admin_arg_bool(&c->request, "dry_run")) /* a step other than "run" is not audited */
         json_object_set_new(c->request.args, "step", json_string("read"));
-    if (!after) {
+    if (!after || c->request.preview) {
         admin_synced(c, sync_now);
         return;
     }
@@ -283,7 +284,7 @@ static void attribute_set(struct admin_call *c, const char *name, const char *va
         return;
     bool managed = store_account_find(v, admin_lower(admin_arg_string(&c->request, "address"), lower), &account) == 0 &&
                    attribute_value(v, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID).n > 0;
-    if (!managed || (value[0] && attribute_value(v, owner_account(account.id), name).n == 0)) {
+    if (!managed || c->request.preview || (value[0] && attribute_value(v, owner_account(account.id), name).n == 0)) {
         then(c);
         return;
     }

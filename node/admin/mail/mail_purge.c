@@ -9,6 +9,7 @@
  * names the range of log indexes in which it ran: the MODSEQ of each retained message tells the index that deleted it. */
 #include "base/clock.h"
 #include "node/admin/common/commands.h"
+#include "node/admin/dry_run.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/mail/invitations.h"
@@ -496,7 +497,7 @@ static void begin(struct admin_call *c, enum purge_kind kind)
     p->full.named = json_array();
     p->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
     if (mail_scan_from_call(c, &p->scan) && (kind == PURGE_EXPIRED || criterion_check(p)) &&
-        (kind != PURGE_UNDO || range_take(p)) && (!p->with_events || invitations_available(c)))
+        (kind != PURGE_UNDO || range_take(p)) && (!p->with_events || invitations_available(c)) && !admin_dry_run_ends(c))
         purge_continue(p);
     else
         purge_free(p);

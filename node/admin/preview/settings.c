@@ -67,3 +67,9 @@ void preview_setting(struct preview *p, struct slice name, struct slice value)
         if (warnings[i].id == id && is_warned_of(i, setting_value(p->view, id), after))
             preview_add(p, &warnings[i].effect, SLICE_LITERAL(""), 0, 0);
 }
+
+static void setting_count(struct preview *p)
+{
+    preview_setting(p, preview_argument(p, "name"), preview_argument(p, "value"));
+}
+ADMIN_PREVIEW(setting, setting_count)

@@ -190,7 +190,8 @@ static json_t *control_answer(const struct control *k)
 static void control_end(struct control *k, int status, const char *why)
 {
     struct admin_call *c = k->scan->call;
-    log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_U("messages", k->changed));
+    if (!c->request.preview)
+        log_event(LOG_INFO, "admin", LOG_S("verb", c->request.verb->name), LOG_U("messages", k->changed));
     if (status)
         admin_fail(c, status,
                    status == ERR_NOTFOUND || status == ERR_DENIED ? "see: mailctl queue list" : "see: mailctl status",
@@ -234,7 +235,7 @@ static void control_next(struct control *k)
     struct admin_call *c = k->scan->call;
     uint64_t ids[QUEUE_CONTROL_MAX];
     size_t n = control_take(k, ids);
-    if (n == 0) {
+    if (n == 0 || c->request.preview) {
         control_end(k, 0, NULL);
         return;
     }

@@ -146,7 +146,7 @@ void admin_grants_prepare_rename(struct admin_call *c, const char *from, const c
     bool needed = store_domain_form(arena, slice_str(from), &old_name) &&
                   store_domain_form(arena, slice_str(to), &new_name) &&
                   domain_id_prepare_rename(v, arena, attributes_command(arena, &command), old_name, new_name);
-    if (needed)
+    if (needed && !c->request.preview)
         admin_propose_first(c, &command, "old", then);
     else
         then(c);
