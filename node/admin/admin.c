@@ -199,7 +199,7 @@ void admin_fail(struct admin_call *c, int code, const char *hint, const char *fo
     audit_call_end(c, recorded, NULL);
     if (!c->request.preview || c->denied)
         log_event(LOG_INFO, "admin refused", LOG_S("verb", c->request.verb->name), LOG_E("code", code),
-              LOG_S("error", recorded), LOG_S("actor", c->principal.name), LOG_S("client", c->address));
+                  LOG_S("error", recorded), LOG_S("actor", c->principal.name), LOG_S("client", c->address));
     struct admin_client *client = call_detach(c);
     if (client)
         client->transport->error(client, code, text, hint);

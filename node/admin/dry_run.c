@@ -39,7 +39,8 @@ void admin_dry_run(struct admin_call *c, admin_handler *handler)
     struct dry_run *d = mem_alloc(sizeof *d);
     struct admin_call *copy = mem_alloc(sizeof *copy);
     *d = (struct dry_run){.client = {.transport = &transport, .call = copy}, .preview = c};
-    *copy = (struct admin_call){.host = c->host, .request = c->request, .client = &d->client, .principal = c->principal};
+    *copy =
+        (struct admin_call){.host = c->host, .request = c->request, .client = &d->client, .principal = c->principal};
     copy->request.args = json_deep_copy(c->request.args); /* a handler may change them */
     memcpy(copy->address, c->address, sizeof copy->address);
     admin_continue(copy, handler);

@@ -32,8 +32,9 @@ static const char skeleton[] =
     "    'Problem':{'description':'The request failed (RFC 9457).',"
     "     'content':{'application/problem+json':{'schema':{'$ref':'#/components/schemas/Problem'}}}}}}}";
 
-static const char events_schema[] = "{'type':'string', 'description':'Server-sent events: any number of `progress`, "
-                                    "then `result` or `problem`. Their data is JSON. A `result` with `incomplete` is only partly done.'}";
+static const char events_schema[] =
+    "{'type':'string', 'description':'Server-sent events: any number of `progress`, "
+    "then `result` or `problem`. Their data is JSON. A `result` with `incomplete` is only partly done.'}";
 
 static json_t *checked(json_t *schema)
 {
