@@ -34,7 +34,7 @@ static const char staying_attributes[] = "one-time-link web.logins directory.pas
                                          "dormant/* dormant-stamp/* calendar-link/*";
 static const char converted_attributes[] = "role/* api-token/* domain-id import-map.*"; /* by the tests below */
 static const char cluster_attributes[] =
-    "domain-renamed/* uptime.* probe.passed/* migration.changed pair.* handover.scan handover.receipt/*";
+    "domain-renamed/* uptime.* probe.passed/* migration.changed pair.* handover.scan handover.receipt/* purge/*";
 
 static const char moved_tables[] =
     "ACCOUNT USAGE ADDRESS DOMAIN MAILBOX NAME MESSAGE RUNS CONTENT SUMMARY HASH NOTE SHARE SHARED "
