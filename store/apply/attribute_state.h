@@ -10,6 +10,9 @@ op_function op_attributes_set;
 uint32_t batch_attribute_count(struct store *s, struct attribute_owner owner);
 /* False and empty: not set. The value lies in the map. */
 bool batch_attribute_get(struct store *s, struct attribute_owner owner, struct slice name, struct slice *value_r);
+/* The first attribute whose name has the prefix. False: there is none. The name and the value lie in the map. */
+bool batch_attribute_first(struct store *s, struct attribute_owner owner, struct slice prefix, struct slice *name_r,
+                           struct slice *value_r);
 /* An empty value removes. The owner must exist, and the caller has checked the format and the limits. Neither name nor value
  * may lie in the map. */
 void batch_attribute_set(struct store *s, struct attribute_owner owner, struct slice name, struct slice value);

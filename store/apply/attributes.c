@@ -46,6 +46,18 @@ bool batch_attribute_get(struct store *s, struct attribute_owner owner, struct s
     return true;
 }
 
+bool batch_attribute_first(struct store *s, struct attribute_owner owner, struct slice prefix, struct slice *name_r,
+                           struct slice *value_r)
+{
+    struct key k;
+    struct slice key;
+    const struct slice start = key_attribute(&k, holder_get(s, owner).id, prefix);
+    if (!batch_first(s, TABLE_ATTRIBUTE, start, &key, value_r))
+        return false;
+    *name_r = slice_from(key, start.n - prefix.n);
+    return record_opaque_read(*value_r, value_r);
+}
+
 void batch_attribute_set(struct store *s, struct attribute_owner owner, struct slice name, struct slice value)
 {
     struct key k;

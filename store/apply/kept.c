@@ -125,6 +125,11 @@ bool kept_wanted(struct store *s, const struct account *a)
     return a && (a->r.held || (days_of(s, a) > 0 && !is_over(s, a, 2)));
 }
 
+bool kept_has_expired(struct store *s, const struct account *a, int64_t deleted_ms)
+{
+    return !a->r.held && deleted_ms <= s->st.time_ms - days_ms(days_of(s, a));
+}
+
 /* ---- in ---- */
 
 static struct slice keyword_names(struct store *s, const struct mailbox_record *m, const struct keyword_set *slots)

@@ -1,4 +1,9 @@
+#include "store/apply/attribute_state.h"
 #include "store/apply/email_state.h"
+#include "store/deleted_folders.h"
+#include "store/safe_defaults.h"
+
+#include <inttypes.h>
 
 /* CREATE, DELETE (RFC 9051 6.3.4, 6.3.5), SUBSCRIBE and UNSUBSCRIBE (6.3.7, 6.3.8). */
 
@@ -143,6 +148,33 @@ void parents_drop(struct store *s, struct account *a, struct slice name)
     }
 }
 
+/* Appends to the log of store/deleted_folders.h, after removing up to two events that have expired or are too many. The log leaves
+ * half of the account's attributes to other uses. */
+static void folder_log(struct store *s, const struct account *a, enum folder_event event, const struct mailbox *m)
+{
+    const struct attribute_owner owner = owner_account(a->id);
+    const uint32_t max = store_attributes_max(OWNER_ACCOUNT) / 2;
+    struct slice name;
+    struct slice value;
+    if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS || !m->r.selectable || account_hidden(s, a->id))
+        return;
+    for (int i = 0; i < 2 && batch_attribute_first(s, owner, SLICE_LITERAL(DELETED_FOLDER_PREFIX), &name, &value); i++)
+        if (batch_attribute_count(s, owner) >= max ||
+            kept_has_expired(s, a, (int64_t)read_u64(&(struct reader){.in = value})))
+            batch_attribute_set(s, owner, arena_copy(&s->command_arena, name), SLICE_LITERAL(""));
+    if (!kept_wanted(s, a) || batch_attribute_count(s, owner) >= max)
+        return;
+    struct buf b = {};
+    buf_printf(&b, DELETED_FOLDER_PREFIX "%016" PRIx64 "%016" PRIx64, (uint64_t)s->st.time_ms, s->modseq);
+    const size_t name_n = buf_len(&b);
+    buf_put_u64(&b, (uint64_t)s->st.time_ms);
+    buf_put_u8(&b, event);
+    buf_put_u8(&b, m->r.use);
+    buf_append_slice(&b, m->r.name);
+    batch_attribute_set(s, owner, slice_first(buf_slice(&b), name_n), slice_from(buf_slice(&b), name_n));
+    buf_close(&b);
+}
+
 static void mailbox_delete(struct store *s, struct account *a, struct mailbox *m, struct slice name, Merlion__Result *r)
 {
     bool children = has_children(s, a->id, name);
@@ -152,6 +184,9 @@ static void mailbox_delete(struct store *s, struct account *a, struct mailbox *m
     }
     r->id = m->id;
     r->modseq = s->modseq;
+    struct name_record n;
+    batch_name_get(s, a->id, name, &n);
+    folder_log(s, a, n.subscribed ? FOLDER_DELETED_SUBSCRIBED : FOLDER_DELETED, m);
     if (children) {
         batch_mailbox_empty(s, m);
         m->r.selectable = false;
@@ -222,5 +257,8 @@ void op_subscribe(struct store *s, const Merlion__Command *c, Merlion__Result *r
         n.subscribed = sub->on;
         batch_name_set(s, a, name, n);
         news_subscription(s, a, n.mailbox, name, a->id, sub->on);
+        const struct mailbox *m = n.mailbox && !sub->on ? batch_mailbox(s, n.mailbox) : nullptr;
+        if (m)
+            folder_log(s, a, FOLDER_UNSUBSCRIBED, m);
     }
 }

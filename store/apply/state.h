@@ -437,6 +437,8 @@ struct leaving { /* what messages leave, and when */
 };
 /* Is what the account (NULL: gone) expunges kept at all? */
 bool kept_wanted(struct store *s, const struct account *a);
+/* Has the retention period passed for what the account deleted at that time? Never under a legal hold. */
+bool kept_has_expired(struct store *s, const struct account *a, int64_t deleted_ms);
 /* Bytes of retained deleted mail, with a fixed overhead per message. Discarded mail does not count. */
 uint64_t kept_weight(const struct account *a);
 /* Takes over the message's reference to its content. */

@@ -1,7 +1,7 @@
 // A user's deleted mail, and restoring it.
 
 import { call } from "../lib/api.js";
-import { button, card, empty, isForCommandLine, loaded, notesOf, notice, page, stack, table, toast } from "../lib/components.js";
+import { button, card, empty, isForCommandLine, loaded, notesOf, page, stack, table, toast } from "../lib/components.js";
 import { formDialog } from "../lib/dialogs.js";
 import { fill, h } from "../lib/dom.js";
 import { bytes, count, number, time } from "../lib/format.js";
@@ -39,16 +39,15 @@ function deletedMail(criteria) {
       : await call("undelete", { ...criteria, only: "mail", dry_run: true });
     const total = "matched" in result ? result.matched : messagesOf(result);
     const restoreAll = () => formDialog({
-      title: `Restore ${count(total, "message")}?`,
+      title: `Restore ${total > 0 ? count(total, "message") : count(result.folders.length, "folder")}?`,
       fields: [{ name: "to", label: "Into folder", help: "Leave empty to return each message to its original folder." }],
       submit: "Restore",
       onSubmit: restore,
     });
-    const leftOut = result.subfolders_left_out > 0 &&
-      notice("warning", `${count(result.subfolders_left_out, "subfolder has", "subfolders have")} deleted mail too. To see it, choose “Include subfolders”.`);
-    if (total === 0)
-      return leftOut || empty("No deleted mail matches", "Deleted mail is retained for a limited time. A backup may have older mail.");
-    return card({ title: `${count(total, "deleted message")} of ${criteria.user}`, actions: button("Restore all", restoreAll, { kind: "primary" }) }, leftOut,
+    if (total + result.folders.length === 0)
+      return empty("No deleted mail matches", "Deleted mail is retained for a limited time. A backup may have older mail.");
+    return card({ title: `${count(total, "deleted message")} of ${criteria.user}`, actions: button("Restore all", restoreAll, { kind: "primary" }) },
+      result.folders.length > 0 && h("p", {}, `Deleted folders: ${result.folders.slice(0, ROWS_MAX).join(", ")}`),
       "matched" in result ? table("Deleted mail", [
         { title: "Deleted", cell: item => time(item.deleted_ms) },
         { title: "Folder", cell: item => item.mailbox },
@@ -56,7 +55,7 @@ function deletedMail(criteria) {
         { title: "Subject", cell: item => item.subject },
         { title: "Size", kind: "number", cell: item => bytes(item.size) },
         { title: "Actions", kind: "actions", cell: item => item.message_id &&
-          button("Restore", () => restore({ message: item.message_id, mailbox: item.mailbox, subfolders: false }), { small: true, label: `Restore ${item.subject ?? ""}` }) },
+          button("Restore", () => restore({ message: item.message_id, mailbox: item.mailbox }), { small: true, label: `Restore ${item.subject ?? ""}` }) },
       ], result.mail) : table("Deleted mail", [
         { title: "Folder", cell: item => item.mailbox },
         { title: "Messages", kind: "number", cell: item => number(item.messages) },
@@ -74,13 +73,13 @@ export const deletedScreen = {
   shown: () => canAs("undelete", "helpdesk"),
   render([user]) {
     const results = stack(user ? deletedMail({ user }) : empty("Choose a user to see their deleted mail"));
-    return page({ title: "Deleted mail", description: "Restored messages return with their flags and dates." },
+    return page({ title: "Deleted mail", description: "Restored messages return with their flags and dates, and a folder with its subfolders." },
       card({}, form({
         inline: true,
         fields: [{ name: "user", label: "User", type: "email", required: true, value: user }, { name: "mailbox", label: "Folder", placeholder: "All folders" },
-          periodField("Deleted", ""), { name: "subfolders", label: "Include subfolders", type: "checkbox", value: true }],
+          periodField("Deleted", "")],
         submit: "Show",
-        onSubmit: criteria => fill(results, deletedMail({ ...criteria, subfolders: criteria.mailbox && criteria.subfolders })),
+        onSubmit: criteria => fill(results, deletedMail(criteria)),
       })),
       results);
   },

@@ -22,10 +22,10 @@ function pointOption({ point, damaged }) {
  * @returns {import("../lib/dom.js").Content}
  */
 function outcome(result) {
-  const { restored, present, subfolders_left_out: left } = result;
+  const { restored, present } = result;
   return [
     notice(restored + present > 0 ? "good" : "warning", `Restored ${count(restored, "message")}.`,
-      present > 0 && ` Already there: ${number(present)}.`, left > 0 && ` Subfolders left out: ${number(left)}.`),
+      present > 0 && ` Already there: ${number(present)}.`),
     consoleNotes(result),
   ];
 }
@@ -46,16 +46,15 @@ async function restoreForm(args, signal, close) {
   return [form({
     fields: [
       { name: "point", label: "Restore point", type: "select", options: points.map(pointOption).reverse() },
-      { name: "mailbox", label: "Folder", placeholder: "All folders", help: "Its name at that time, such as Projects/2026." },
-      { name: "subfolders", label: "Include its subfolders", type: "checkbox", value: true },
+      { name: "mailbox", label: "Folder", placeholder: "All folders", help: "Its name at that time, such as Projects/2026. Its subfolders are included." },
       { name: "to", label: "Into folder", help: "Leave empty to return the mail to where it was." },
     ],
     submit: "Restore",
     actions: button("Close", close),
-    async onSubmit({ subfolders, ...values }) {
+    async onSubmit(values) {
       onProgress({ what: "starting", bytes: 0 });
       try {
-        fill(status, outcome(await call("user restore", { ...args, ...values, subfolders: values.mailbox && subfolders }, { onProgress, signal })));
+        fill(status, outcome(await call("user restore", { ...args, ...values }, { onProgress, signal })));
         status.scrollIntoView({ block: "nearest" });
       } catch (error) {
         fill(status);

@@ -6,6 +6,7 @@
 #include "node/identity/references/places.h"
 #include "node/identity/references/referrers.h"
 #include "store/address_change.h"
+#include "store/deleted_folders.h"
 #include "store/dormant.h"
 
 #include <ctype.h>
@@ -88,6 +89,7 @@ static bool attribute_visit(void *arg, struct slice name, struct slice value)
     struct search *s = arg;
     s->matched = !follows_renames(name) && !slice_istarts(name, SLICE_LITERAL(DORMANT_PREFIX)) &&
                  !slice_istarts(name, SLICE_LITERAL(ADDRESS_CHANGE_PREFIX)) &&
+                 !slice_istarts(name, SLICE_LITERAL(DELETED_FOLDER_PREFIX)) &&
                  (mentions_in(name, s->name) || mentions_in(value, s->name));
     return !s->matched;
 }

@@ -1,6 +1,6 @@
 /* Deleted mail that can be had back: what there is, and the way back.
  *
- *        ┌───────────── a look at it, on the compute pool, until it has found as much as a command may touch ◄───┐
+ *        ┌───────────── a look at it, on the compute pool, until it has found mail for one command ◄─────────────┐
  *        │                                                                                                       │
  *        ├─ a deleted mailbox is still being put there ─► a step of that (Upkeep.keep) ──────────────────────────┤
  *        ├─ found some ─► Undelete ──────────────────────────────────────────────────────────────────────────────┘
@@ -12,12 +12,16 @@
 #include "node/admin/admin.h"
 #include "node/admin/common/commands.h"
 #include "node/admin/common/moment.h"
+#include "node/admin/mail/deleted_folders.h"
 #include "node/admin/mail/deleted_items.h"
 #include "node/admin/refusal.h"
+#include "node/admin/steps.h"
 #include "node/core/runtime/proposal.h"
 #include "node/core/trace/trace.h"
+#include "protocol/admin/result.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
+#include "store/deleted_folders.h"
 
 #include <stdio.h>
 
@@ -34,24 +38,29 @@ struct deleted {
     struct compute_job job;
     struct proposal proposal;
     uint64_t account;
-    bool is_list, dry_run, subfolders;
+    bool is_list, dry_run;
     char address[ADMIN_ADDRESS_MAX];
     const char *mailbox, *message, *to; /* NULL: any, where it was */
     bool mailbox_known;                 /* there is one of that name, or mail that was in one */
     int64_t since_ms, until_ms;
     uint64_t limit;
 
-    struct message_index target; /* what the mailbox `to` held at the start, tagged with INTERNALDATE */
+    struct message_index target; /* what `to` and its subfolders held at the start, tagged with INTERNALDATE */
     struct store_kept after;     /* looked at last */
     bool at_end;
     int status;
     uint64_t left; /* store_kept_left */
     unsigned looks, n;
     struct found found[STORE_STEP];
+    char into[DELETED_TARGET_SIZE]; /* where those go, with --to */
     json_t *rows, *by_name;
-    json_t *left_out; /* keys: the subfolders of `mailbox` that have matching mail and are not selected */
     uint64_t matched, came, came_bytes, full, present;
     int64_t told_ms;
+};
+
+struct look {
+    struct deleted *d;
+    struct store_view *v;
 };
 
 /* ---- the target of --to: a thread of the low-priority pool ---- */
@@ -62,6 +71,14 @@ static bool target_add(void *arg, const struct store_message *m)
     return true;
 }
 
+static bool target_folder_add(void *arg, const struct store_mailbox *m)
+{
+    const struct look *l = arg;
+    if (m->id && (l->d->mailbox ? folder_is_within(m->name, l->d->to) : slice_eq(m->name, slice_str(l->d->to))))
+        store_message_each(l->v, m->id, 1, UINT32_MAX, target_add, &l->d->target);
+    return true;
+}
+
 /* A restore consumes the retained copies of mail that it puts back where it was (store/account/retained_copies.h), but not of mail that it
  * puts elsewhere with --to. So the target may hold that mail already. */
 static void target_index(struct compute_job *job)
@@ -69,22 +86,16 @@ static void target_index(struct compute_job *job)
     struct deleted *d = container_of(job, struct deleted, job);
     struct store_view *v;
     struct store_account a;
-    struct store_mailbox m;
     d->status = store_view_open(d->call->host->services->store, &v);
     if (d->status)
         return;
-    if (store_account_find(v, slice_str(d->address), &a) == 0 && store_mailbox_find(v, a.id, slice_str(d->to), &m) == 0)
-        store_message_each(v, m.id, 1, UINT32_MAX, target_add, &d->target);
+    if (store_account_find(v, slice_str(d->address), &a) == 0)
+        store_mailbox_each(v, a.id, target_folder_add, &(struct look){d, v});
     store_view_close(&v);
     message_index_sort(&d->target);
 }
 
 /* ---- the look: a thread of the pool ---- */
-
-static bool is_below(struct slice mailbox, struct slice parent)
-{
-    return mailbox.n > parent.n && mailbox.p[parent.n] == '/' && slice_eq(slice_first(mailbox, parent.n), parent);
-}
 
 static bool matches(const struct deleted *d, struct store_view *v, const struct store_kept *k)
 {
@@ -98,11 +109,8 @@ static bool matches(const struct deleted *d, struct store_view *v, const struct 
 
 static bool is_wanted(struct deleted *d, struct store_view *v, const struct store_kept *k)
 {
-    bool below = d->mailbox && is_below(k->mailbox, slice_str(d->mailbox));
-    bool there = !d->mailbox || slice_eq(k->mailbox, slice_str(d->mailbox)) || (below && d->subfolders);
+    bool there = folder_is_within(k->mailbox, d->mailbox);
     d->mailbox_known |= there;
-    if (below && !there && matches(d, v, k))
-        json_object_setn_new_nocheck(d->left_out, (const char *)k->mailbox.p, k->mailbox.n, json_true());
     return there && matches(d, v, k);
 }
 
@@ -150,24 +158,26 @@ static void row_count(json_t *row, uint64_t size)
     json_integer_set(bytes, json_integer_value(bytes) + (json_int_t)size);
 }
 
-struct look {
-    struct deleted *d;
-    struct store_view *v;
-};
-
 static bool look_at(void *arg, const struct store_kept *k)
 {
     const struct look *l = arg;
     struct deleted *d = l->d;
+    char into[DELETED_TARGET_SIZE] = "";
+    const bool wanted = is_wanted(d, l->v, k);
+    if (wanted && d->to && strcmp(deleted_target(d->call, k->mailbox, into), d->into) != 0) {
+        if (d->n) /* a command has one target */
+            return d->at_end = false;
+        memcpy(d->into, into, sizeof into);
+    }
     d->after.modseq = k->modseq;
     d->after.uid = k->uid;
-    if (!is_wanted(d, l->v, k)) {
+    if (!wanted) {
         d->at_end = ++d->looks < LOOKS;
         return d->at_end;
     }
     if (d->is_list) {
         row_list(d, l->v, k);
-    } else if (!slice_eq(k->mailbox, slice_str(d->to ? d->to : "")) &&
+    } else if (!slice_eq(k->mailbox, slice_str(into)) &&
                message_index_take(&d->target, k->email_id, (uint64_t)k->internal_ms)) {
         d->present++;
     } else if (d->dry_run) {
@@ -200,7 +210,7 @@ static void look(struct compute_job *job)
         store_kept_each(l.v, &a, &d->after, d->is_list, look_at, &l);
     store_view_close(&l.v);
     d->account = a.id;
-    job->more = !d->at_end && d->n < STORE_STEP;
+    job->more = !d->at_end && d->n == 0;
 }
 
 /* ---- main loop ---- */
@@ -211,13 +221,13 @@ static void finish(struct deleted *d)
 {
     const char *name;
     json_t *row;
-    const size_t left_out = json_object_size(d->left_out);
+    const size_t folders = json_array_size(json_object_get(admin_result(d->call), "folders"));
     json_object_foreach(d->by_name, name, row)
     {
         if (json_integer_value(json_object_get(row, "messages")))
             json_array_append(d->rows, row);
     }
-    json_t *data = json_pack("{s:O, s:I}", "mail", d->rows, "subfolders_left_out", (json_int_t)left_out);
+    json_t *data = json_pack("{s:O}", "mail", d->rows);
     if (d->is_list) {
         json_object_set_new(data, "shown", json_integer((json_int_t)json_array_size(d->rows)));
         json_object_set_new(data, "matched", json_integer((json_int_t)d->matched));
@@ -226,15 +236,15 @@ static void finish(struct deleted *d)
     if (d->present)
         json_array_append_new(notes, json_sprintf("Messages skipped because %s already has them: %llu", d->to,
                                                   (unsigned long long)d->present));
-    if (json_array_size(d->rows) == 0 && !d->present && deleted_selects_mail(d->call))
+    if (folders)
+        json_array_append_new(notes, json_sprintf("Folders %s: %zu",
+                                                  d->is_list || d->dry_run ? "that can be re-created" : "re-created",
+                                                  folders));
+    if (json_array_size(d->rows) == 0 && !d->present && !folders && deleted_selects_mail(d->call))
         json_array_append_new(notes, json_string("No matching deleted mail is retained."));
-    else if (d->full)
-        json_array_append_new(notes, json_string("Some messages were not restored because their mailbox is full."));
-    if (left_out)
-        json_array_append_new(
-            notes,
-            json_sprintf("Subfolders with deleted mail that were left out: %zu. To include them, add --subfolders.",
-                         left_out));
+    if (d->full)
+        admin_incomplete(admin_result(d->call), json_string("Some messages were not restored because their mailbox is "
+                                                            "full. Restore them into another one with --to."));
     if (json_array_size(notes))
         json_object_set(data, "notes", notes);
     json_decref(notes);
@@ -249,8 +259,6 @@ static void finish(struct deleted *d)
 
 static const char *hint_of(const struct deleted *d, int status)
 {
-    if (status == ERR_NOTFOUND && json_object_size(d->left_out))
-        return "its subfolders have deleted mail: add --subfolders";
     return status == ERR_NOTFOUND
                ? d->account ? "see: mailctl mailbox list, mailctl undelete list" : "see: mailctl user list"
            : status == ERR_QUOTA || status == ERR_MESSAGES
@@ -269,7 +277,6 @@ static void end(struct deleted *d, int status, const char *why)
         admin_fail(d->call, status, hint_of(d, status), "%s", why);
     json_decref(d->rows);
     json_decref(d->by_name);
-    json_decref(d->left_out);
     message_index_close(&d->target);
     mem_free(d);
 }
@@ -365,7 +372,7 @@ static void undelete_step(struct deleted *d)
     op.account = d->account;
     op.kept = list;
     op.n_kept = d->n;
-    op.mailbox = (char *)(uintptr_t)(d->to ? d->to : "");
+    op.mailbox = d->into;
     step(d, &command);
 }
 
@@ -434,10 +441,6 @@ static void begin(struct admin_call *c, bool is_list)
                    "options that select mail cannot be combined with those for calendars and contacts");
         return;
     }
-    if (admin_arg_bool(&c->request, "subfolders") && !admin_arg_string(&c->request, "mailbox")) {
-        admin_fail(c, ERR_INVALID, "add --mailbox NAME", "--subfolders requires --mailbox");
-        return;
-    }
     struct deleted *d = mem_zalloc(sizeof *d);
     d->call = c;
     if (!times_take(d)) {
@@ -447,13 +450,12 @@ static void begin(struct admin_call *c, bool is_list)
     d->is_list = is_list;
     d->dry_run = admin_arg_bool(&c->request, "dry_run");
     d->mailbox = admin_mailbox(admin_arg_string(&c->request, "mailbox"));
-    d->subfolders = admin_arg_bool(&c->request, "subfolders");
+    d->mailbox_known = json_array_size(json_object_get(admin_result(c), "folders")) > 0;
     d->message = admin_arg_string(&c->request, "message");
     d->to = admin_mailbox(admin_arg_string(&c->request, "to"));
     d->limit = limit;
     d->rows = json_array();
     d->by_name = json_object();
-    d->left_out = json_object();
     d->told_ms = clock_steady_ms();
     admin_lower(admin_arg_string(&c->request, "user"), d->address);
     d->job = (struct compute_job){.task.run = look_begin, .home = &c->host->loop->queue, .work = target_index};
@@ -465,14 +467,21 @@ static void begin(struct admin_call *c, bool is_list)
         look_begin(&d->job.task);
 }
 
-static void undelete_list(struct admin_call *c)
+/* The folders come first: restoring a message would create its folder without the old subscription. */
+static void steps_run(struct admin_call *c)
 {
-    begin(c, true);
+    const bool is_list = strcmp(c->request.verb->name, "undelete list") == 0;
+    if (deleted_folders_restore(c, is_list || admin_arg_bool(&c->request, "dry_run")))
+        begin(c, is_list);
 }
 
-static void undelete_now(struct admin_call *c)
+static void undelete(struct admin_call *c)
 {
-    begin(c, false);
+    json_object_set_new(admin_result(c), "folders", json_array());
+    if (deleted_selects_mail(c))
+        admin_coroutine_start(c, steps_run);
+    else
+        begin(c, strcmp(c->request.verb->name, "undelete list") == 0);
 }
 
 /* ---- how long it stays ---- */
@@ -567,21 +576,19 @@ ADMIN_OPERATION(user_retention, 460, user_retention,
     .route = {"PUT", "/users/{address}/retention", "{" USER_FIELDS ", days}"},
     .access = {.flags = RULE_SENSITIVE})
 
-#define MAILBOX_SELECTION \
-    {"mailbox", ADMIN_STRING, .help = "only mail that was in this mailbox"}, \
-    {"subfolders", ADMIN_BOOL, .help = "with --mailbox: also the mailboxes below it"}
+#define MAILBOX_SELECTION {"mailbox", ADMIN_STRING, .help = "only this mailbox and its subfolders"}
 #define ITEM_SELECTION \
     {"only", ADMIN_STRING, .choices = "mail calendars contacts", .help = "only `mail`, `calendars` or `contacts`"}, \
     {"uid", ADMIN_STRING, .help = "only the event, task or contact with this UID"}
 
-ADMIN_OPERATION(undelete, 1580, undelete_now,
+ADMIN_OPERATION(undelete, 1580, undelete,
     .name = "undelete",
     .barrier = BARRIER_REQUIRED,
     .fails_if = "booking_conflicts",
     .audit = AUDIT_FIRST,
     .summary = "Restore deleted mail, events, tasks and contacts",
     .about = "Each message returns to its original mailbox with its flags and date, and clients see it as new mail. A "
-             "deleted mailbox is recreated. --mailbox leaves out subfolders, and says so, unless --subfolders is given.\n\n"
+             "deleted mailbox is recreated with its subfolders, also the empty ones, and with their subscriptions.\n\n"
              "Calendars and contacts return too, unless --mailbox, --message or --to is given. Nobody is invited again. "
              "A room's bookings whose time is taken are named instead, and the exit status is 1.\n\n"
              "Deleted mail is retained for 14 days by default (see the setting `deleted.days`, and `mailctl user "
@@ -590,14 +597,14 @@ ADMIN_OPERATION(undelete, 1580, undelete_now,
              "restored is not added again, and --to skips messages that the target mailbox already has.",
     .manual = "runbooks/undelete-and-legal-hold.md",
     .examples = "mailctl undelete ann@example.org --since 2h\n"
-                "mailctl undelete ann@example.org --mailbox Projects --subfolders\n"
+                "mailctl undelete ann@example.org --mailbox Projects\n"
                 "mailctl undelete ann@example.org --mailbox Projects --to Found\n"
                 "mailctl undelete ann@example.org --message '<20261218.4711@example.com>'\n",
     .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"},
              MAILBOX_SELECTION,
              SINCE_UNTIL("messages deleted"),
              {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
-             {"to", ADMIN_STRING, .help = "restore into this mailbox (default: the original mailbox)"},
+             {"to", ADMIN_STRING, .help = "restore into this mailbox, with the subfolders of --mailbox below it (default: the original mailbox)"},
              {"dry_run", ADMIN_BOOL, .help = "show what would be restored, and change nothing"},
              ITEM_SELECTION},
     .rows = "mail",
@@ -606,10 +613,10 @@ ADMIN_OPERATION(undelete, 1580, undelete_now,
                 {"size", "SIZE", ADMIN_BYTES}},
     .destroys = NOTHING,
     .route = {"POST", "/users/{user}/deleted-mail/restore",
-              "{mail:[{mailbox, messages:int, size:int}], subfolders_left_out:int, item_count:int, booking_conflicts:int}"},
-    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox subfolders since until message to dry_run only uid"})
+              "{mail:[{mailbox, messages:int, size:int}], folders:[string], item_count:int, booking_conflicts:int}"},
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox since until message to dry_run only uid"})
 
-ADMIN_OPERATION(undelete_list, 1590, undelete_list,
+ADMIN_OPERATION(undelete_list, 1590, undelete,
     .name = "undelete list",
     .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
@@ -634,6 +641,6 @@ ADMIN_OPERATION(undelete_list, 1590, undelete_list,
                 {"subject", "SUBJECT", ADMIN_TEXT}},
     .destroys = NOTHING,
     .route = {"GET", "/users/{user}/deleted-mail",
-              "{mail:[{deleted_ms:int, " MESSAGE_FIELDS "}], shown:int, matched:int, subfolders_left_out:int, "
+              "{mail:[{deleted_ms:int, " MESSAGE_FIELDS "}], shown:int, matched:int, folders:[string], "
               "items:[{deleted_ms:int, kind, collection, uid, title}], item_count:int}"},
-    .access = {.roles = DOMAIN_ADMIN | USER, BY_USER, .free = "mailbox subfolders since until message limit only uid"})
+    .access = {.roles = DOMAIN_ADMIN | USER, BY_USER, .free = "mailbox since until message limit only uid"})

@@ -84,9 +84,6 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
         f->hint = quota_hint;
     if (s->n)
         flow_note(f, json_string(reused_hint));
-    if (r->subfolders_left)
-        flow_note(f, json_sprintf("Subfolders that were not restored: %llu. To include them, add --subfolders.",
-                                  (unsigned long long)r->subfolders_left));
     if (r->loaded.lists_left)
         flow_note(f, json_sprintf("The user has not been put back on their lists (%u): %s. See: mailctl alias add",
                                   r->loaded.lists_left, r->loaded.list_names));
@@ -108,9 +105,8 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
     if (r->lost && r->refers_to_cold)
         flow_note(f, json_string("This restore point only refers to cold mail, and packs may be missing. See: mailctl "
                                  "storage test --packs"));
-    if (!o->point && !o->retained_domain &&
-        r->loaded.added + r->loaded.present + r->lost + r->repaired + r->subfolders_left == 0 && !r->loaded.items &&
-        !r->account_made && !skipped)
+    if (!o->point && !o->retained_domain && r->loaded.added + r->loaded.present + r->lost + r->repaired == 0 &&
+        !r->loaded.items && !r->account_made && !skipped)
         flow_note(f, json_string("The newest restore point has no such mail. Select an earlier one with --point."));
     if (f->status == ERR_CONFLICT)
         f->hint = reused_hint;
@@ -162,7 +158,6 @@ static void restore_run(struct flow *f, bool mail_only)
                                     .account = address[0] ? address : NULL,
                                     .retained_domain = retained ? domain : NULL,
                                     .mailbox = admin_mailbox(flow_arg(f, "mailbox")),
-                                    .subfolders = flow_flag(f, "subfolders"),
                                     .message = flow_arg(f, "message"),
                                     .to = flow_arg(f, "to"),
                                     .since_ms = f->since_ms,
@@ -181,11 +176,11 @@ static void restore_run(struct flow *f, bool mail_only)
     f->status = restore_in(f->services, &o, &f->place.reading, &r, &f->e);
     log_event(LOG_INFO, "restored from a backup", LOG_S("user", address), LOG_U("messages", r.loaded.added),
               LOG_E("status", f->status));
-    f->answer = json_pack("{s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:s?, s:o}", "restored", (json_int_t)r.loaded.added,
-                          "present", (json_int_t)r.loaded.present, "repaired", (json_int_t)r.repaired, "lost",
-                          (json_int_t)r.lost, "account_made", r.account_made, "skipped_users",
-                          skipped.n + skipped.removed, "subfolders_left_out", (json_int_t)r.subfolders_left,
-                          "losses_file", r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
+    f->answer =
+        json_pack("{s:I, s:I, s:I, s:I, s:b, s:I, s:s?, s:o}", "restored", (json_int_t)r.loaded.added, "present",
+                  (json_int_t)r.loaded.present, "repaired", (json_int_t)r.repaired, "lost", (json_int_t)r.lost,
+                  "account_made", r.account_made, "skipped_users", skipped.n + skipped.removed, "losses_file",
+                  r.losses.messages ? r.losses.path : NULL, "notes", skipped.notes);
     json_object_set_new(f->answer, "over_quota_users", json_integer(skipped.over_quota));
     json_object_set_new(f->answer, "withheld", json_integer(skipped.withheld));
     if (!mail_only)
@@ -232,8 +227,6 @@ static void restore(struct admin_call *c)
     const bool mailbox = admin_arg_given(&c->request, "mailbox");
     if ((mailbox || admin_arg_given(&c->request, "message")) && !admin_arg_given(&c->request, "user"))
         admin_fail(c, ERR_INVALID, "add --user ADDRESS", "--mailbox and --message require --user");
-    else if (!mailbox && admin_arg_bool(&c->request, "subfolders"))
-        admin_fail(c, ERR_INVALID, "add --mailbox NAME", "--subfolders requires --mailbox");
     else
         admin_synced(c, admin_arg_given(&c->request, "source") ? user_restore_synced : restore_synced);
 }
@@ -242,8 +235,7 @@ static void restore(struct admin_call *c)
 // clang-format off
 
 #define RESTORE_SELECTION \
-    {"mailbox", ADMIN_STRING, .help = "only this mailbox"}, \
-    {"subfolders", ADMIN_BOOL, .help = "with --mailbox: also the mailboxes below it"}, \
+    {"mailbox", ADMIN_STRING, .help = "only this mailbox and its subfolders"}, \
     {"message", ADMIN_STRING, .help = "only the message with this Message-ID"}, \
     SINCE_UNTIL("messages saved to their mailbox"), \
     {"to", ADMIN_STRING, \
@@ -267,7 +259,7 @@ static void restore(struct admin_call *c)
     {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}, \
     {"over_quota_users", "USERS OVER QUOTA", ADMIN_NUMBER}
 
-/* Result: {restored, present, repaired, lost, account_made, skipped_users, over_quota_users, subfolders_left_out,
+/* Result: {restored, present, repaired, lost, account_made, skipped_users, over_quota_users,
  * withheld, item_count, booking_conflicts, collections_left_out, losses_file, notes}, and with --retained-domain the unmerged_* counts. */
 ADMIN_OPERATION(backup_restore, 1290, restore,
     .name = "backup restore",
@@ -280,8 +272,7 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
              "What was revoked after the backup does not return, such as a changed password, an app password or a forward, "
              "and a later lock stays. The output names each (JSON: `withheld` counts them).\n\n"
              "A recreated user stays hidden until they are complete. If the restore is interrupted, run it again.\n\n"
-             "--since and --until select by the time a message was saved to its mailbox, not by its date. "
-             "--mailbox leaves out subfolders, and says so, unless --subfolders is given.\n\n"
+             "--since and --until select by the time a message was saved to its mailbox, not by its date.\n\n"
              "The exit status is 1 if a message could not be restored. `restore-losses.csv` in the node's data directory "
              "then lists them. It is also 1 if a restore of all users has named users who are over quota, and continued with "
              "the others, if a room's booking conflicts with a present one, or if calendars and contacts have to wait for "
@@ -294,7 +285,7 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl backup restore --user ann@example.org\n"
                 "mailctl backup restore --user ann@example.org --mailbox INBOX --to Restored\n"
-                "mailctl backup restore --user ann@example.org --mailbox Projects --subfolders\n"
+                "mailctl backup restore --user ann@example.org --mailbox Projects\n"
                 "mailctl backup restore /var/lib/merlion-backup --user ann@example.org --message '<20261218.4711@example.com>'\n",
     .args = {BACKUP_FOLDER, RESTORE_ARGS, BACKUP_AS_OF},
     .destroys = NOTHING,
@@ -323,12 +314,12 @@ ADMIN_OPERATION(user_restore, 545, restore,
              "cluster has written, and adds only mailboxes and mail. It never re-creates a user, and refuses the mail of "
              "an earlier account with the same address. It fails if a message could not be restored.",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl user restore ann@example.org --source bucket --mailbox Projects --subfolders\n",
+    .examples = "mailctl user restore ann@example.org --source bucket --mailbox Projects\n",
     .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"}, BACKUP_SOURCE, RESTORE_SELECTION},
     .columns = {{"restored", "RESTORED", ADMIN_NUMBER}, {"present", "THERE ALREADY", ADMIN_NUMBER}},
     .destroys = NOTHING,
     .route = {"POST", "/users/{user}/restore",
-              "{restored:int, present:int, repaired:int, lost:int, subfolders_left_out:int, account_made:bool, skipped_users:int, "
+              "{restored:int, present:int, repaired:int, lost:int, account_made:bool, skipped_users:int, "
               "over_quota_users:int, withheld:int, losses_file:string|null}"},
     .access = {ADMINISTRATORS_ONLY})
 

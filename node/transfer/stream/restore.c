@@ -13,6 +13,7 @@
 #include "protocol/mime/summary.h"
 #include "protocol/mime/verdict.h"
 #include "store/address.h"
+#include "store/deleted_folders.h"
 #include "store/domains.h"
 #include "store/hidden.h"
 #include "store/ownership.h"
@@ -83,16 +84,6 @@ static int message_pass(struct restoring *r, struct stream_message m)
     return rc;
 }
 
-static bool is_mailbox_selected(struct restoring *r, struct slice name)
-{
-    struct slice top = slice_str(r->o->mailbox);
-    if (!r->o->mailbox || slice_eq(name, top))
-        return true;
-    bool below = name.n > top.n && name.p[top.n] == '/' && slice_eq(slice_first(name, top.n), top);
-    r->result->subfolders_left += below && !r->o->subfolders;
-    return below && r->o->subfolders;
-}
-
 /* One message or one mailbox goes into o->to; its subfolders, or all mailboxes, go below it. */
 static void mailbox_name(const struct restore_order *o, struct slice from, struct buf *name)
 {
@@ -132,7 +123,7 @@ static int record_filter(void *arg, struct stream_record record)
     else if (stream_record_read(record, &stream_type_message, &message))
         r->status = is_message_selected(r->o, &message) ? message_pass(r, message) : 0;
     else if (stream_record_read(record, &stream_type_open, &mailbox))
-        r->status = is_mailbox_selected(r, mailbox.name) ? mailbox_pass(r, mailbox) : STREAM_SKIP;
+        r->status = folder_is_within(mailbox.name, r->o->mailbox) ? mailbox_pass(r, mailbox) : STREAM_SKIP;
     else if (!is_whole(r->o) && stream_record_read(record, &stream_type_name, &mailbox))
         r->status = STREAM_SKIP;
     else

@@ -16,7 +16,6 @@ struct restore_order {
     const char *account;         /* re-created if it was removed; NULL: all */
     const char *retained_domain; /* only the backup's hidden copy of this domain (store/ownership.h), or NULL */
     const char *mailbox;         /* NULL: all */
-    bool subfolders;             /* also the mailboxes below that one */
     const char *message;         /* its Message-ID; NULL: all */
     int64_t since_ms, until_ms;  /* when it was saved to its mailbox (RFC 8514), not its INTERNALDATE */
     const char *to; /* the mailbox that it goes into, or for a whole account one above all; NULL: as they were */
@@ -37,9 +36,8 @@ struct restore_order {
 };
 struct restore_result {
     struct load_totals loaded;
-    uint64_t lost;            /* messages */
-    uint64_t repaired;        /* bodies that were missing or corrupt in the cluster */
-    uint64_t subfolders_left; /* mailboxes below o->mailbox that were not asked for */
+    uint64_t lost;     /* messages */
+    uint64_t repaired; /* bodies that were missing or corrupt in the cluster */
     struct losses losses;
     struct unmerged unmerged; /* with retained_domain */
     bool account_made;

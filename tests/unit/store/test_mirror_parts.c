@@ -27,7 +27,8 @@ static const char moved_attributes[] =
     "import-items.* sender.* renamed leaver leaver.* list.senders list.send_as old-login directory.alias old_server "
     "suspended web.generation limit.quota limit.user_quota limit.users limit.rate usage.bytes usage.sent "
     "directory.ldap directory.oidc directory.failing directory.hold branding.company branding.logo totp-required "
-    "spoofing spoofing-except impostors impostors-except phishing-reports former-owner/* list.id group-share/*";
+    "spoofing spoofing-except impostors impostors-except phishing-reports former-owner/* list.id group-share/* "
+    "deleted-folder/*";
 static const char staying_attributes[] = "one-time-link web.logins directory.passwords usage.users user-changes move.* "
                                          "migration.job migration.enroll migration.user/* migration.left/* "
                                          "migration.report/* "
