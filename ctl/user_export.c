@@ -10,6 +10,7 @@
 #include "ctl/export/file_names.h"
 #include "ctl/export/format.h"
 #include "ctl/show.h"
+#include "protocol/admin/text.h"
 #include "protocol/interchange/writer.h"
 
 #include <stdio.h>
@@ -36,8 +37,8 @@ struct user_export {
     struct body_hasher hasher;
     struct buf data;
 
-    uint64_t done, done_bytes, added, renamed_scripts;
-    json_int_t calendar_items, contacts;
+    uint64_t done, done_bytes, added, renamed_scripts, held_messages, held_lost;
+    json_int_t calendar_items, contacts, held_items;
     int64_t checkpoint_ms, progress_ms;
     bool is_changing, has_shown_progress;
 };
@@ -107,13 +108,19 @@ static int message_begin(struct user_export *x, const json_t *row, const json_t 
     return archive_message_begin(&x->archive, &m);
 }
 
-static int message_end(struct user_export *x, const json_t *row)
+static int checksum_check(struct user_export *x, const json_t *row, struct body_hash hash)
 {
     char sha256[2 * BODY_HASH_SIZE + 1];
-    struct body_hash hash = body_hasher_end(&x->hasher);
     hex_encode(slice_make(hash.b, sizeof hash.b), sha256);
-    if (strcmp(sha256, json_get_text(row, "sha256")) != 0)
-        return malformed(x, "a message that does not match its checksum");
+    return strcmp(sha256, json_get_text(row, "sha256")) == 0
+               ? 0
+               : malformed(x, "a message that does not match its checksum");
+}
+
+static int message_end(struct user_export *x, const json_t *row)
+{
+    if (checksum_check(x, row, body_hasher_end(&x->hasher)))
+        return ERR_PROTOCOL;
     x->done++;
     x->added++;
     x->done_bytes += x->offset;
@@ -278,18 +285,20 @@ static int script_export(struct user_export *x, const json_t *script)
 
 /* ---- calendars and contacts ---- */
 
-static int collections_export(struct user_export *x)
+static int collections_export(struct user_export *x, bool is_held)
 {
     struct interchange_writer w = {0};
     struct admin_answer page;
     int rc = 0;
     buf_truncate(&x->data, 0);
-    for (json_t *next = json_object(); next && (rc = ask(x, "dav", next, &page)) == 0; admin_answer_close(&page)) {
+    for (json_t *next = json_object(); next && (rc = ask(x, is_held ? "held-dav" : "dav", next, &page)) == 0;
+         admin_answer_close(&page)) {
         const size_t n = interchange_write_page(&w, page.data, &x->data);
-        *(w.format == WRITE_ICS ? &x->calendar_items : &x->contacts) += (json_int_t)n;
+        *(is_held ? &x->held_items : w.format == WRITE_ICS ? &x->calendar_items : &x->contacts) += (json_int_t)n;
         if (json_get_bool(page.data, "last")) {
             json_t *path = json_sprintf("%s%s", json_get_text(page.data, "file"), interchange_suffix(w.format));
-            rc = archive_file_write(&x->archive, json_string_value(path), buf_slice(&x->data));
+            rc = (is_held ? archive_tree_file_write : archive_file_write)(&x->archive, json_string_value(path),
+                                                                          buf_slice(&x->data));
             buf_clear(&x->data);
             json_decref(path);
         }
@@ -297,6 +306,45 @@ static int collections_export(struct user_export *x)
     }
     interchange_write_end(&w, &x->data);
     return rc;
+}
+
+/* ---- what a legal hold retains ---- */
+
+/* x->data has the earlier pieces of the message, and is empty again after the last. */
+static int held_piece_take(struct user_export *x, const json_t *row)
+{
+    const bool is_lost = json_is_null(json_object_get(row, "data"));
+    buf_truncate(&x->data, json_get_u64(row, "offset") && !is_lost ? buf_len(&x->data) : 0);
+    x->held_lost += is_lost;
+    if (!is_lost && base64_decode(json_get_slice(row, "data"), ADMIN_LINE_MAX, &x->data))
+        return malformed(x, "a malformed part of a message");
+    if (is_lost || buf_len(&x->data) < json_get_u64(row, "size"))
+        return 0;
+    int rc = checksum_check(x, row, body_hash_of(buf_slice(&x->data)));
+    rc = rc ? rc : archive_tree_file_write(&x->archive, json_get_text(row, "file"), buf_slice(&x->data));
+    buf_truncate(&x->data, 0);
+    x->held_messages++;
+    return rc;
+}
+
+/* It comes last, so that it has what was deleted during the export. */
+static int held_export(struct user_export *x)
+{
+    struct admin_answer page;
+    int rc = 0;
+    for (json_t *next = json_pack("{s:i}", "uid", 1); next && (rc = ask(x, "held", next, &page)) == 0;
+         admin_answer_close(&page)) {
+        const json_t *rows = json_object_get(page.data, "messages");
+        const json_t *row = nullptr;
+        for (size_t i = 0; i < json_array_size(rows) && rc == 0; i++)
+            rc = held_piece_take(x, row = json_array_get(rows, i));
+        const json_int_t offset = (json_int_t)buf_len(&x->data);
+        next = rc || !json_get_bool(page.data, "more")
+                   ? nullptr
+                   : json_pack("{s:I, s:I, s:I}", "id", json_get_int(row, "id"), "uid",
+                               json_get_int(row, "uid") + !offset, "offset", offset);
+    }
+    return rc ? rc : collections_export(x, true);
 }
 
 /* ---- the result ---- */
@@ -325,6 +373,10 @@ static void notes_add(const struct user_export *x, json_t *data, uint64_t escape
     note_add(data, json_array_size(x->extra_subscriptions),
              "Subscriptions to names that are not the user's mailboxes, which mailctl import ignores");
     note_add(data, x->renamed_scripts, "Sieve scripts whose file names are escaped or shortened");
+    if (json_get_bool(x->account.data, "held"))
+        admin_note(data,
+                   json_sprintf("%s/legal-hold has what the legal hold retains. Leave it out of a copy for the user.",
+                                x->archive.shown));
     if (x->is_changing)
         json_array_append_new(json_object_get(data, "notes"),
                               json_string("Mail keeps arriving in this account: run the command again to add it."));
@@ -333,7 +385,7 @@ static void notes_add(const struct user_export *x, json_t *data, uint64_t escape
 static json_t *result_make(const struct user_export *x)
 {
     const struct archive *a = &x->archive;
-    uint64_t lost = 0, altered = 0, without_keywords = 0, escaped = 0;
+    uint64_t lost = x->held_lost, altered = 0, without_keywords = 0, escaped = 0;
     for (size_t i = 0; i < a->mailbox_n; i++) {
         const struct archive_mailbox *m = &a->mailbox[i];
         lost += m->lost;
@@ -348,7 +400,9 @@ static json_t *result_make(const struct user_export *x)
         (json_int_t)x->done, "size", (json_int_t)x->done_bytes, "added", (json_int_t)x->added, "scripts",
         (json_int_t)json_array_size(json_object_get(x->account.data, "scripts")), "lost", (json_int_t)lost, "altered",
         (json_int_t)altered, "without_keywords", (json_int_t)without_keywords, "notes");
-    json_object_update_new(data, json_pack("{s:I, s:I}", "calendar_items", x->calendar_items, "contacts", x->contacts));
+    json_object_update_new(data, json_pack("{s:I, s:I, s:I, s:I}", "calendar_items", x->calendar_items, "contacts",
+                                           x->contacts, "held_messages", (json_int_t)x->held_messages, "held_items",
+                                           x->held_items));
     notes_add(x, data, escaped);
     return data;
 }
@@ -367,7 +421,9 @@ static int account_export(struct user_export *x)
     if (rc == 0)
         rc = mail_export(x);
     if (rc == 0 && json_object_get(x->account.data, "dav"))
-        rc = collections_export(x);
+        rc = collections_export(x, false);
+    if (rc == 0 && json_get_bool(x->account.data, "held"))
+        rc = held_export(x);
     int saved = rc == 0 || x->node_failed ? archive_checkpoint(a, true) : 0;
     if (x->has_shown_progress)
         (void)fputs("\r\033[K", stderr);

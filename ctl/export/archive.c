@@ -460,6 +460,21 @@ int archive_file_write(struct archive *a, const char *path, struct slice text)
     return rc;
 }
 
+int archive_tree_file_write(struct archive *a, const char *path, struct slice text)
+{
+    char *top = mem_strndup(slice_make(path, strcspn(path, "/")));
+    bool is_claimed = json_object_get(a->own_paths, top);
+    int rc = path_claim(a, top, "");
+    mem_free(top);
+    if (rc || (!is_claimed && (rc = archive_checkpoint(a, false))))
+        return rc;
+    const char *name = basename(path);
+    int folder = directory_make(a, slice_make(path, (size_t)(name - path)));
+    int error = folder < 0 ? errno : file_replace_at(a->dir, TEMPORARY_FILE, folder, name, text, FILE_UNSYNCED);
+    fd_close(&folder);
+    return write_failed(a, path, error);
+}
+
 /* ---- the directory ---- */
 
 static int directory_open(struct archive *a)

@@ -2,6 +2,7 @@
  *
  *   DIR/Maildir or DIR/mail   the mailboxes (format.h)
  *   DIR/sieve/NAME.sieve      the scripts, and DIR/.dovecot.sieve, a link to the active one
+ *   DIR/legal-hold            what a legal hold retains; each run writes it again
  *   DIR/.merlion-export       the checkpoint, in JSON: whose export it is, which paths are its own, and how far each mailbox is
  *
  * A path is recorded before it is created, and only if it does not exist. Nothing else is ever replaced, and no link is followed.
@@ -86,5 +87,7 @@ int archive_message_discard(struct archive *a); /* harmless if none is in progre
 int archive_script_write(struct archive *a, const char *name, struct slice text, bool is_active, bool *is_renamed_r);
 /* Creates or replaces a file. path: "DIRECTORY/NAME". */
 int archive_file_write(struct archive *a, const char *path, struct slice text);
+/* The same for one of many files. All below the path's first directory is the export's own, and the next checkpoint syncs it. */
+int archive_tree_file_write(struct archive *a, const char *path, struct slice text);
 
 #endif

@@ -211,7 +211,8 @@ static const char *home_store(const struct listing *l)
         has_others |= name[0] != '.' && !name_is_metadata(name) && !name_matches(name, home_stores);
     }
     for (size_t i = 0; home_stores[i]; i++)
-        if (listing_has_directory(l, home_stores[i]) && (i < CERTAIN_STORES || !has_others || is_login_home(l)))
+        if (listing_has_directory(l, home_stores[i]) &&
+            (i < CERTAIN_STORES || !has_others || is_login_home(l) || listing_find(l, ".merlion-export")))
             return home_stores[i];
     return NULL;
 }

@@ -1,7 +1,7 @@
 /* The endpoint "user download": a user's mail as a ZIP archive of .eml files. It makes the calls of mailctl user export
  * (node/admin/mail/user_export.c) as fast as the client reads. Main thread; the archive is written on the pool for bulk work.
  *
- *   run ─► mailboxes ─► messages ─► ... ─► calendars and contacts ─► the archive's directory ─► end
+ *   run ─► mailboxes ─► messages ─► ... ─► calendars and contacts ─► what a legal hold retains ─► the archive's directory ─► end
  *              ▲────────────┘
  *
  * After any failure the response lacks both its last chunk and the end of the archive. */
@@ -26,10 +26,11 @@ enum {
 struct download {
     struct api_coroutine *co;
     json_t *common;        /* the arguments of every call */
-    const json_t *mailbox; /* the present one */
+    const json_t *mailbox; /* the present one; NULL: the mail that a legal hold retains */
     json_t *exported;      /* by mailbox id: the UIDNEXT up to which it is */
     bool has_news;         /* in this pass */
-    uint64_t uid;          /* the message in progress, or the next one */
+    uint64_t id, uid;      /* the message in progress, or the next one */
+    bool is_held;
     struct interchange_writer writer;
 
     struct zip_writer zip;
@@ -62,8 +63,13 @@ static void message_begin(struct download *d, const json_t *row)
 {
     struct buf path = {0};
     d->uid = json_get_u64(row, "uid");
-    zip_directory_path(json_get_slice(d->mailbox, "name"), &path);
-    buf_printf(&path, "%" PRIu64 "-%06" PRIu64 ".eml", json_get_u64(d->mailbox, "id"), d->uid);
+    if (d->mailbox) {
+        zip_directory_path(json_get_slice(d->mailbox, "name"), &path);
+        buf_printf(&path, "%" PRIu64 "-%06" PRIu64 ".eml", d->id, d->uid);
+    } else {
+        d->id = json_get_u64(row, "id");
+        buf_append_slice(&path, json_get_slice(row, "file"));
+    }
     zip_entry_begin(&d->zip, buf_slice(&path), (int64_t)json_get_u64(row, "received_ms"), &d->out);
     buf_close(&path);
 }
@@ -91,7 +97,7 @@ static void messages_write(void *download)
 {
     struct download *d = download;
     const json_t *rows = json_object_get(d->co->data, "messages");
-    if (buf_len(&d->zip.path) && json_get_u64(json_array_get(rows, 0), "uid") != d->uid)
+    if (buf_len(&d->zip.path) && json_get_u64(json_array_get(rows, 0), "offset") != d->zip.size)
         d->status = err_set(&d->error, ERR_BUSY, "a message was moved or deleted while it was exported");
     for (size_t i = 0; i < json_array_size(rows) && d->status == 0; i++)
         d->status = piece_write(d, json_array_get(rows, i));
@@ -155,9 +161,9 @@ static int messages_send(struct download *d)
 {
     int rc;
     do {
-        rc = step_call(d, "messages",
-                       json_pack("{s:I, s:I, s:I, s:I}", "id", (json_int_t)json_get_u64(d->mailbox, "id"), "uid",
-                                 (json_int_t)d->uid, "end", (json_int_t)json_get_u64(d->mailbox, "uidnext"), "offset",
+        rc = step_call(d, d->mailbox ? "messages" : "held",
+                       json_pack("{s:I, s:I, s:I, s:I}", "id", (json_int_t)d->id, "uid", (json_int_t)d->uid, "end",
+                                 (json_int_t)json_get_u64(d->mailbox, "uidnext"), "offset",
                                  (json_int_t)(buf_len(&d->zip.path) ? d->zip.size : 0)));
         if (rc == 0)
             rc = output_send(d, messages_write);
@@ -175,6 +181,7 @@ static int mailbox_send(struct download *d, const json_t *mailbox)
         return 0;
     json_object_set(d->exported, id, json_object_get(mailbox, "uidnext"));
     d->mailbox = mailbox;
+    d->id = json_get_u64(mailbox, "id");
     d->has_news = true;
     d->uid = exported ? exported : 1;
     int rc = exported ? 0 : output_send(d, mailbox_write);
@@ -199,15 +206,25 @@ static int pass_run(struct download *d)
 }
 
 /* Calendars and contacts. */
-static int pages_send(struct download *d)
+static int pages_send(struct download *d, const char *step)
 {
-    int rc = step_call(d, "dav", json_object());
+    int rc = step_call(d, step, json_object());
     while (rc == 0 && json_object_get(d->co->data, "next")) {
         rc = output_send(d, page_write);
         if (rc == 0)
-            rc = step_call(d, "dav", json_deep_copy(json_object_get(d->co->data, "next")));
+            rc = step_call(d, step, json_deep_copy(json_object_get(d->co->data, "next")));
     }
     return rc;
+}
+
+/* It comes last, so that it has what was deleted during the download. */
+static int held_send(struct download *d)
+{
+    d->mailbox = nullptr;
+    d->id = 0;
+    d->uid = 1;
+    int rc = messages_send(d);
+    return rc ? rc : pages_send(d, "held-dav");
 }
 
 static int archive_send(struct download *d)
@@ -216,7 +233,9 @@ static int archive_send(struct download *d)
     for (unsigned pass = 1; rc == 0 && d->has_news && pass < PASSES_MAX; pass++)
         rc = pass_run(d);
     if (rc == 0)
-        rc = pages_send(d);
+        rc = pages_send(d, "dav");
+    if (rc == 0 && d->is_held)
+        rc = held_send(d);
     for (bool has_more = true; rc == 0 && has_more;) {
         has_more = spool_unread(d->directory) > DIRECTORY_PIECE;
         rc = output_send(d, directory_write);
@@ -241,6 +260,7 @@ static void response_begin(struct download *d, json_t *data)
     struct http_call *call = d->co->request->call;
     json_object_set(d->common, "account", json_object_get(data, "account"));
     json_object_set(d->common, "ticket", json_object_get(data, "ticket"));
+    d->is_held = json_get_bool(data, "held");
     file_name_add(call, json_get_slice(data, "address"));
     http_call_add_header(call, "X-Estimated-Length", "%" PRIu64,
                          json_get_u64(data, "size") + MESSAGE_OVERHEAD * json_get_u64(data, "messages"));

@@ -46,7 +46,7 @@ static bool kept_add(void *arg, const struct dav_kept *k)
     uint8_t position[16];
     put_le64(position, (uint64_t)k->deleted_ms);
     put_le64(position + 8, k->item.version);
-    return k->from.kind != p->order->kind || k->item.name.n == 0 ||
+    return k->from.kind != p->collection.kind || k->item.name.n == 0 ||
            text_add(p, &k->item, slice_make(position, sizeof position));
 }
 
@@ -102,7 +102,8 @@ static void retained_read(struct page *p, struct slice after)
     struct reader in = {.in = after};
     struct dav_kept last = {.deleted_ms = (int64_t)read_u64(&in)};
     last.item.version = read_u64(&in);
-    p->data = json_pack("{s:s, s:s, s:[]}", "file", "Deleted", "name", "Deleted", "items");
+    p->data = json_pack("{s:s, s:s, s:[]}", "file", p->order->kind ? "Deleted" : EXPORT_HELD_DIRECTORY "/deleted",
+                        "name", "Deleted", "items");
     p->status = store_dav_kept_pending(p->view, p->order->account) ? ERR_BUSY : 0;
     if (p->status == 0)
         store_dav_kept_each(p->view, p->order->account, in.failed ? NULL : &last, kept_add, p);
@@ -112,9 +113,11 @@ int export_dav_page(struct store_view *v, const struct export_dav_order *order, 
 {
     struct page p = {.view = v, .order = order};
     struct buf after = {0};
-    if (order->is_retained)
-        p.collection = (struct dav_collection){.id = order->id <= 1, .kind = (uint8_t)order->kind};
-    else
+    if (order->is_retained && order->id <= 1)
+        p.collection = (struct dav_collection){.id = 1, .kind = order->kind ? (uint8_t)order->kind : DAV_KIND_CALENDAR};
+    else if (order->is_retained && order->id == 2 && !order->kind)
+        p.collection = (struct dav_collection){.id = 2, .kind = DAV_KIND_ADDRESSBOOK};
+    else if (!order->is_retained)
         store_dav_collection_each(v, order->account, collection_choose, &p);
     if (order->after.n && (p.collection.id != order->id || base64_decode(order->after, DAV_NAME_MAX, &after)))
         p.status = ERR_BUSY;

@@ -10,10 +10,12 @@
 
 #include <jansson.h>
 
+#define EXPORT_HELD_DIRECTORY "legal-hold"
+
 struct export_dav_order {
     uint64_t account;
     enum dav_kind kind; /* DAV_KIND_HOME: both kinds, without the collections that are empty */
-    bool is_retained;   /* deleted and overwritten items of one kind instead, as one file */
+    bool is_retained;   /* deleted and overwritten items instead, as one file for each kind */
     uint64_t id;        /* these two: "next" of the previous page; 0 and empty at first */
     struct slice after;
 };

@@ -4,7 +4,7 @@
  * Each runs on the low-priority pool with one view.
  *
  *   step       arguments                     result
- *   run        address                       {"address","account","created_ms","ticket","messages","size",
+ *   run        address                       {"address","account","created_ms","ticket","messages","size","held",
  *                                             "scripts":[{"name","version","size","active"}]}
  *   mailboxes  after                         {"mailboxes":[{"id","name","selectable","subscribed","use","uidvalidity",
  *                                             "uidnext"}],"more"}, sorted by name
@@ -12,6 +12,9 @@
  *                                             "received_ms","size","sha256","uidl","offset","data"}],"more"}
  *   script     id (its version), offset      {"data"}
  *   dav        id, after                     a page of calendars and contacts (export_dav.h), if `run` has "dav"
+ *   held       id, uid, offset               like `messages`, for the mail that a legal hold retains, if `run` has "held". A message
+ *                                            also has "file" and "id"; its id and UID together ascend
+ *   held-dav   id, after                     like `dav`, for the items that the hold retains
  *   end        error, if it failed; sent     none
  *
  * `messages` starts at `offset` of the message `uid`, or at the next message if that one is gone, and stops before the UID `end`.
@@ -21,13 +24,17 @@
  * account and ticket of `run`, so that no mail is read without a record. The ticket ends with the mark of the account's mail
  * (leaver_export.h), which `end` stores for a leaver. */
 #include "base/json.h"
+#include "base/utc.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/export_dav.h"
 #include "node/admin/mail/mail_tools.h"
+#include "node/identity/access/access.h"
 #include "node/identity/auth/account_kind.h"
+#include "protocol/zip/zip_writer.h"
 #include "store/account_stream.h"
+#include "store/dav_kept.h"
 
 #include <inttypes.h>
 
@@ -35,6 +42,7 @@ enum {
     DATA_MAX = 192 * 1024 /* bytes in one result */,
     MESSAGES_MAX = 128,
     MAILBOXES_MAX = 256,
+    UPKEEP_WAIT_MS = 200,
     KEYWORDS_IN_PAGE = 16384,
     TICKET_DIGEST_LENGTH = 2 * BODY_HASH_SIZE
 };
@@ -48,6 +56,8 @@ struct export_step {
     json_t *data;
     struct store_account account;
     char ticket[TICKET_DIGEST_LENGTH + 1]; /* without the mark */
+    bool is_held;                          /* and the caller may know it */
+    bool awaits_upkeep;
 
     /* messages */
     struct body_hash hash[MESSAGES_MAX];
@@ -71,6 +81,11 @@ static void ticket_make(struct export_step *x)
 static uint64_t number(const struct export_step *x, const char *name)
 {
     return admin_arg_size(&x->call->request, name);
+}
+
+static bool step_is(const struct admin_call *c, const char *name)
+{
+    return slice_eq(slice_str(admin_arg_string(&c->request, "step")), slice_str(name));
 }
 
 static int excerpt_read(struct export_step *x, struct store_view *v, struct dump_order order)
@@ -100,7 +115,7 @@ static int account_read(struct export_step *x, struct store_view *v)
                         (json_int_t)a->id, "created_ms", (json_int_t)a->created_ms, "ticket",
                         json_sprintf("%s%" PRIu64, x->ticket, leaver_mail_mark(v, a->id)), "messages",
                         (json_int_t)a->messages, "size", (json_int_t)a->used_bytes, "scripts");
-    json_object_set_new(x->data, "dav", json_true());
+    json_object_update_new(x->data, json_pack("{s:b, s:b}", "dav", true, "held", x->is_held));
     return excerpt_read(x, v, (struct dump_order){.read = script_list, .part = "scripts"});
 }
 
@@ -159,7 +174,8 @@ static int mailboxes_read(struct export_step *x, struct store_view *v)
 
 /* ---- messages ---- */
 
-static int message_add(struct export_step *x, const struct stream_message *m)
+/* id: what the argument of that name is in a call that continues this message. */
+static int message_add(struct export_step *x, uint64_t id, const struct stream_message *m)
 {
     json_t *rows = json_object_get(x->data, "messages");
     char sha256[2 * BODY_HASH_SIZE + 1];
@@ -171,7 +187,8 @@ static int message_add(struct export_step *x, const struct stream_message *m)
     json_t *keywords = json_array();
     for (struct reader in = {.in = m->keywords}; in.in.n > 0;)
         json_array_append_new(keywords, json_integer(read_u16(&in)));
-    uint64_t offset = m->uid == number(x, "uid") && number(x, "offset") < m->size ? number(x, "offset") : 0;
+    uint64_t offset =
+        id == number(x, "id") && m->uid == number(x, "uid") && number(x, "offset") < m->size ? number(x, "offset") : 0;
     hex_encode(slice_make(m->hash.b, sizeof m->hash.b), sha256);
     x->hash[n] = m->hash;
     x->planned_bytes += m->size - offset;
@@ -192,7 +209,7 @@ static int contents_add(void *arg, struct stream_record record)
     struct stream_mailbox m;
     struct keyword_table keywords;
     if (stream_record_read(record, &stream_type_message, &message))
-        return message.uid < number(x, "end") ? message_add(x, &message) : STREAM_STOP;
+        return message.uid < number(x, "end") ? message_add(x, number(x, "id"), &message) : STREAM_STOP;
     if (stream_record_read(record, &stream_type_open, &m) && keyword_table_init(&keywords, m.keywords)) {
         json_object_set_new(x->data, "uidvalidity", json_integer(m.uidvalidity));
         for (unsigned slot = 0; slot < keywords.n; slot++)
@@ -240,7 +257,8 @@ static int bodies_add(struct export_step *x)
         uint64_t offset = json_get_u64(row, "offset");
         uint64_t left = json_get_u64(row, "size") - offset;
         size_t room = DATA_MAX - x->data_bytes, count = left < room ? (size_t)left : room;
-        x->range.hint = (struct read_hint){.mailbox = number(x, "id"), .uid = (uint32_t)json_get_int(row, "uid")};
+        x->range.hint = (struct read_hint){.mailbox = x->read == messages_read ? number(x, "id") : 0,
+                                           .uid = (uint32_t)json_get_int(row, "uid")};
         rc = body_copy(x, offset, count);
         if (rc == ERR_BUSY)
             return err_set(&x->error, rc, "stopped");
@@ -268,9 +286,61 @@ static enum dav_kind exported_kind(const struct admin_request *r)
 static int dav_read(struct export_step *x, struct store_view *v)
 {
     const struct admin_request *r = &x->call->request;
-    const struct export_dav_order order = {x->account.id, exported_kind(r), admin_arg_bool(r, "deleted"),
+    const struct export_dav_order order = {x->account.id, exported_kind(r),
+                                           admin_arg_bool(r, "deleted") || step_is(x->call, "held-dav"),
                                            number(x, "id"), slice_str(admin_arg_string(r, "after"))};
     return export_dav_page(v, &order, &x->data, &x->error);
+}
+
+/* ---- what a legal hold retains ---- */
+
+struct held_walk {
+    struct export_step *step;
+    struct store_view *view;
+};
+
+static bool content_take(void *content_r, const struct store_content *c)
+{
+    *(struct store_content *)content_r = *c;
+    return false;
+}
+
+static bool held_add(void *arg, const struct store_kept *k)
+{
+    const struct held_walk *w = arg;
+    struct store_content c = {};
+    struct buf file = {};
+    char day[UTC_TEXT_SIZE];
+    store_content_each(w->view, k->email_id - 1, content_take, &c);
+    const struct stream_message m = {.uid = k->uid,
+                                     .internal_ms = k->internal_ms,
+                                     .size = k->size,
+                                     .hash = c.email_id == k->email_id ? c.hash : (struct body_hash){}};
+    if (message_add(w->step, k->modseq, &m))
+        return false;
+    buf_append_str(&file, EXPORT_HELD_DIRECTORY "/mail/");
+    zip_directory_path(k->mailbox, &file);
+    buf_printf(&file, "%s-%" PRIu64 "-%" PRIu32 ".eml", utc_text(k->deleted_ms, UTC_DAY, day), k->modseq, k->uid);
+    const json_t *rows = json_object_get(w->step->data, "messages");
+    json_object_update_new(json_array_get(rows, json_array_size(rows) - 1),
+                           json_pack("{s:I, s:o}", "id", (json_int_t)k->modseq, "file", admin_text(buf_slice(&file))));
+    buf_close(&file);
+    return true;
+}
+
+/* The contents of a deleted folder or calendar join the retained ones in the background, so it waits for that. */
+static int held_read(struct export_step *x, struct store_view *v)
+{
+    const struct store_kept after = {.modseq = number(x, "id"), .uid = (uint32_t)number(x, "uid") - 1};
+    if (!x->is_held)
+        return err_set(&x->error, ERR_CONFLICT, "no legal hold applies");
+    x->awaits_upkeep = store_kept_left(v, &x->account) || store_dav_kept_pending(v, x->account.id);
+    if (step_is(x->call, "held-dav"))
+        return dav_read(x, v);
+    x->data = json_pack("{s:[], s:b}", "messages", "more", false);
+    if (!x->awaits_upkeep)
+        store_kept_each(v, &x->account, &after, false, held_add, &(struct held_walk){x, v});
+    return 0;
 }
 
 /* ---- steps ---- */
@@ -284,6 +354,7 @@ static int account_find(struct export_step *x, struct store_view *v)
     if (is_first ? store_account_find(v, lower, &x->account) : store_account_get(v, number(x, "account"), &x->account))
         return err_set(&x->error, ERR_NOTFOUND, "no such user: %s", address);
     ticket_make(x);
+    x->is_held = x->account.held && access_sees_hold(&x->call->principal, x->account.id);
     if (!is_first &&
         !slice_eq(slice_str(x->ticket), slice_first(slice_str(admin_arg_string(r, "ticket")), TICKET_DIGEST_LENGTH)))
         return err_set(&x->error, ERR_DENIED, "the export was not started on this node");
@@ -307,9 +378,11 @@ static void step_run(struct compute_job *job)
     if (x->status == 0)
         x->status = x->read(x, v);
     store_view_close(&v);
-    if (x->status == 0 && x->read == messages_read)
+    if (x->status == 0 && json_is_array(json_object_get(x->data, "messages")))
         x->status = bodies_add(x);
 }
+
+static void step_begin(struct admin_call *c);
 
 static void step_done(struct task *t)
 {
@@ -318,7 +391,9 @@ static void step_done(struct task *t)
         body_range_submit(&x->range, x->call->host->services, &x->job);
         return;
     }
-    if (x->status)
+    if (x->awaits_upkeep && x->call->client)
+        admin_later(x->call, UPKEEP_WAIT_MS, step_begin);
+    else if (x->status)
         admin_fail(x->call, x->status, NULL, "%s", x->error.text);
     else
         admin_ok(x->call, json_incref(x->data));
@@ -326,11 +401,6 @@ static void step_done(struct task *t)
     buf_close(&x->body);
     body_range_close(&x->range);
     mem_free(x);
-}
-
-static bool step_is(const struct admin_call *c, const char *name)
-{
-    return slice_eq(slice_str(admin_arg_string(&c->request, "step")), slice_str(name));
 }
 
 static void step_begin(struct admin_call *c)
@@ -347,11 +417,12 @@ static void step_begin(struct admin_call *c)
     has_key = true;
     struct export_step *x = mem_zalloc(sizeof *x);
     x->call = c;
-    x->read = step_is(c, "mailboxes")  ? mailboxes_read
-              : step_is(c, "messages") ? messages_read
-              : step_is(c, "script")   ? script_read
-              : step_is(c, "dav")      ? dav_read
-                                       : account_read;
+    x->read = step_is(c, "mailboxes")                        ? mailboxes_read
+              : step_is(c, "messages")                       ? messages_read
+              : step_is(c, "held") || step_is(c, "held-dav") ? held_read
+              : step_is(c, "script")                         ? script_read
+              : step_is(c, "dav")                            ? dav_read
+                                                             : account_read;
     x->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
     compute_submit(c->host->services->behind, &x->job);
 }
@@ -415,6 +486,8 @@ ADMIN_OPERATION(user_export, 540, user_export,
              "mailctl writes the files, readable only by the user who runs it.\n\n"
              "`mailctl import DIR` restores the same messages, mailboxes, UIDs, flags, keywords, dates and "
              "subscriptions. The output says where a limit of the format applies, such as 26 keywords per Maildir.\n\n"
+             "If the user is on legal hold, `legal-hold` has the deleted mail, calendar items and contacts that are retained. "
+             "`mailctl import` leaves that directory out.\n\n"
              "Run the command again to resume an interrupted export, or to add new mail. Messages that are already "
              "exported are not updated or removed.",
     .manual = "guide/find-and-export-mail.md",
@@ -423,7 +496,7 @@ ADMIN_OPERATION(user_export, 540, user_export,
     .args = {ADDRESS_ARG,
              {"dir", ADMIN_STRING, REQUIRED, .help = "the directory to write to"},
              {"format", ADMIN_STRING, .choices = "maildir mbox", .help = "`maildir` (default) or `mbox`"},
-             {"step", ADMIN_STRING, .inner = true, .choices = "run mailboxes messages script dav end", .help = "what to read"},
+             {"step", ADMIN_STRING, .inner = true, .choices = "run mailboxes messages script dav held held-dav end", .help = "what to read"},
              {"error", ADMIN_STRING, .inner = true, .help = "why the export failed"},
              {"sent", ADMIN_BOOL, .inner = true, .help = "the mail was sent, but may not have been saved"},
              {"account", ADMIN_SIZE, .inner = true, .help = "from the first step"},
@@ -441,7 +514,8 @@ ADMIN_OPERATION(user_export, 540, user_export,
                 {"added", "ADDED BY THIS RUN", ADMIN_NUMBER},
                 {"scripts", "SIEVE SCRIPTS", ADMIN_NUMBER},
                 {"calendar_items", "CALENDAR ITEMS", ADMIN_NUMBER},
-                {"contacts", "CONTACTS", ADMIN_NUMBER}},
+                {"contacts", "CONTACTS", ADMIN_NUMBER},
+                {"held_messages", "HELD MESSAGES", ADMIN_NUMBER}},
     .destroys = NOTHING,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE | RULE_CONTENT, BY_ADDRESS,
                .free = "dir step error sent account ticket id uid end offset after"})
