@@ -101,7 +101,7 @@ void help_options(struct buf *out)
                   "  --timeout SECONDS   how long to wait for a response; with --wait, for the whole operation "
                   "(default 300)\n"
                   "  --time-zone ZONE    print and take times in this zone: Asia/Singapore, +08:00, UTC or local "
-                  "(default: print them in the zone of the setting time_zone, and take them in UTC)\n"
+                  "(default: the setting time_zone)\n"
                   "  --preview           where a command supports it: show what it would do, or what it would "
                   "destroy and whom it would lock out, and change nothing\n"
                   "  --yes, -y           do not ask for confirmation\n"

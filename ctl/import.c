@@ -472,9 +472,10 @@ static int options_take(struct work *w, struct err_detail *e)
     if (flag(o, "check") + flag(o, "compare") + flag(o, "last") + (since != NULL) > 1)
         return err_set(e, ERR_INVALID, "use only one of --check, --compare, --last and --new-since");
     if (since && !new_since_read(since, &w->new_since_ms))
-        return err_set(e, ERR_INVALID,
-                       "--new-since takes an age such as 4h, a date such as \"2026-12-22 15:30\" (UTC), or "
-                       "milliseconds since 1970");
+        return err_set(
+            e, ERR_INVALID,
+            "--new-since takes an age such as 4h, a date such as \"2026-12-22 15:30 +08:00\", or milliseconds "
+            "since 1970. The offset is required if no node tells the cluster's time zone");
     if ((arg(o, "protocol_log") || arg(o, "non_mail")) && !arg(o, "user"))
         return err_set(e, ERR_INVALID, "--protocol-log and --non-mail need --user");
     const json_t *ids = hand_in_is_job(o) ? NULL : json_object_get(o->args, "accept");

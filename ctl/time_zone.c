@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "ctl/connection.h"
 #include "protocol/admin/date.h"
+#include "protocol/admin/duration.h"
 
 #include <ctype.h>
 #include <limits.h>
@@ -12,7 +13,7 @@
 enum { ASK_TIMEOUT_S = 3 };
 
 static const struct options *unasked; /* not NULL: the setting is still to be asked for */
-static bool has_zone;                 /* false: UTC, whatever TZ says */
+static bool has_zone;                 /* false: it is unknown. Times are printed in UTC, whatever TZ says */
 
 /* ---- choosing ---- */
 
@@ -35,7 +36,7 @@ static void setting_ask(void)
     unasked = NULL;
     if (o && connection_ask_once(o, ASK_TIMEOUT_S, "cluster time", NULL, &answer, &ignored) == 0) {
         const char *name = json_get_string(answer.data, "time_zone");
-        if (name && strcmp(name, "UTC") != 0)
+        if (name)
             zone_choose(name);
         admin_answer_close(&answer);
     }
@@ -59,16 +60,6 @@ int time_zone_offset(void *unused, int64_t unix_s)
     return (int)(clock_at(unix_s * 1000).tm_gmtoff / 60);
 }
 
-static void offset_write(long offset_s, struct buf *out)
-{
-    long minutes = labs(offset_s) / 60;
-
-    if (offset_s == 0)
-        buf_append_str(out, " UTC");
-    else
-        buf_printf(out, " %c%02ld:%02ld", offset_s < 0 ? '-' : '+', minutes / 60, minutes % 60);
-}
-
 static void clock_write(const struct tm *tm, bool with_time, bool with_seconds, struct buf *out)
 {
     buf_printf(out, "%04d-%02d-%02d", tm->tm_year + 1900, tm->tm_mon + 1, tm->tm_mday);
@@ -76,7 +67,7 @@ static void clock_write(const struct tm *tm, bool with_time, bool with_seconds, 
         buf_printf(out, " %02d:%02d", tm->tm_hour, tm->tm_min);
     if (with_seconds)
         buf_printf(out, ":%02d", tm->tm_sec);
-    offset_write(tm->tm_gmtoff, out);
+    date_offset_write(tm->tm_gmtoff, out);
 }
 
 void time_zone_write(int64_t ms, bool with_seconds, struct buf *out)
@@ -136,34 +127,26 @@ void time_zone_write_text(struct slice text, struct buf *out)
 
 /* ---- taking ---- */
 
-/* The offset is that of the moment which the date stands for, so that a last day ends at midnight even if the clocks change. */
-static json_t *with_offset(const char *text, const struct date *d, bool is_last_day)
-{
-    time_t clock_s = (time_t)(date_ms(d, is_last_day) / 1000);
-    struct tm tm = {0};
-    struct buf out = {0};
-
-    gmtime_r(&clock_s, &tm);
-    tm.tm_isdst = -1;
-    buf_append_str(&out, text);
-    offset_write((long)(clock_s - mktime(&tm)), &out);
-    json_t *value = json_stringn((const char *)buf_slice(&out).p, buf_len(&out));
-    buf_close(&out);
-    return value;
-}
-
+/* The offset is that of the moment which the date stands for, so that a last day ends at midnight even if the clocks change.
+ * Repeated and skipped times are read as by tzif_to_utc. */
 static void date_take(struct options *o, const struct admin_arg *a)
 {
     const char *text = json_get_string(o->args, a->name);
     struct date d;
+    struct buf out = {0};
 
     if (!text || !date_read(text, &d) || d.has_offset)
         return;
-    if (o->time_zone)
-        json_object_set_new(o->args, a->name, with_offset(text, &d, a->last_day));
-    else if (!o->json && clock_at(date_ms(&d, a->last_day)).tm_gmtoff != 0)
-        o->warning = "a date without an offset is in UTC, although times are printed in the cluster's time zone; "
-                     "add an offset, or --time-zone";
+    const int64_t ms = date_ms(&d, a->last_day);
+    const long before = clock_at(ms - DURATION_DAY_MS).tm_gmtoff;
+    const long after = clock_at(ms + DURATION_DAY_MS).tm_gmtoff;
+    if (!has_zone)
+        return;
+    bool is_after = clock_at(ms - before * 1000).tm_gmtoff != before && clock_at(ms - after * 1000).tm_gmtoff == after;
+    buf_append_str(&out, text);
+    date_offset_write(is_after ? after : before, &out);
+    json_object_set_new(o->args, a->name, json_stringn((const char *)buf_slice(&out).p, buf_len(&out)));
+    buf_close(&out);
 }
 
 /* The node needs a name for "local": that in TZ, or else that of the file to which /etc/localtime points. */

@@ -1,12 +1,12 @@
-/* The time zone in which mailctl prints and takes times: that of --time-zone, or for printing that of the setting time_zone, or
- * UTC. It is the TZ of the process. Main thread. */
+/* The time zone in which mailctl prints and takes times: that of --time-zone, or else that of the setting time_zone. It is the TZ
+ * of the process. Main thread. */
 #ifndef CTL_TIME_ZONE_H
 #define CTL_TIME_ZONE_H
 
 #include "ctl/options.h"
 
-/* Chooses the zone of --time-zone, and adds its offset to the dates among the arguments that have none. Without that option, dates
- * stay as they are, and the node is asked for the setting when a time is first printed: `o` must stay valid until time_zone_end.
+/* Chooses the zone, and adds its offset to the dates among the arguments that have none. The node is asked for the setting when
+ * that is first needed, so `o` must stay valid until time_zone_end. If it does not tell, the dates stay as they are.
  * Returns 0, or ERR_INVALID with the reason in e. */
 int time_zone_begin(struct options *o, struct err_detail *e);
 void time_zone_end(void);

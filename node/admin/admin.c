@@ -4,6 +4,7 @@
 #include "node/admin/audit.h"
 
 #include "base/clock.h"
+#include "node/admin/dates.h"
 #include "node/admin/elsewhere.h"
 #include "node/admin/refusal.h"
 #include "node/admin/steps.h"
@@ -299,7 +300,7 @@ static bool call_authorize(struct admin_call *c)
 static void handler_run(struct admin_call *c)
 {
     const struct admin_verb *verb = c->request.verb;
-    if (verb->format == 0 || admin_format_available(c, verb->format))
+    if ((verb->format == 0 || admin_format_available(c, verb->format)) && admin_dates_localize(c))
         admin_handler_of(verb)(c);
 }
 
@@ -307,7 +308,7 @@ static void preview_run(struct admin_call *c)
 {
     if (strcmp(c->request.verb->preview, "drain") == 0) /* it looks for the node itself */
         admin_preview_of(c->request.verb)(c);
-    else
+    else if (admin_dates_localize(c))
         admin_dry_run(c, handler_run);
 }
 

@@ -1,6 +1,7 @@
 #include "protocol/admin/date.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 enum { DAY_S = 24 * 3600 };
@@ -36,6 +37,15 @@ bool date_read(const char *text, struct date *d_r)
 int64_t date_ms(const struct date *d, bool is_last_day)
 {
     return (d->clock_s - d->offset_s + (is_last_day && !d->has_time ? DAY_S : 0)) * 1000;
+}
+
+void date_offset_write(long offset_s, struct buf *out)
+{
+    long minutes = labs(offset_s) / 60;
+    if (offset_s == 0)
+        buf_append_str(out, " UTC");
+    else
+        buf_printf(out, " %c%02ld:%02ld", offset_s < 0 ? '-' : '+', minutes / 60, minutes % 60);
 }
 
 /* The C library takes an unknown zone for UTC, without an error. RFC 8536 section 3.1 has the magic. */

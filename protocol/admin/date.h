@@ -2,7 +2,7 @@
 #ifndef ADMIN_DATE_H
 #define ADMIN_DATE_H
 
-#include "base/slice.h"
+#include "base/buf.h"
 
 struct date {
     int64_t clock_s; /* the date and time as written, as seconds since the epoch: UTC is this minus offset_s */
@@ -15,6 +15,8 @@ struct date {
 bool date_read(const char *text, struct date *d_r);
 /* Milliseconds since the epoch. is_last_day: a day without a time stands for its end. */
 int64_t date_ms(const struct date *d, bool is_last_day);
+/* Appends " UTC", or an offset such as " +08:00". */
+void date_offset_write(long offset_s, struct buf *out);
 
 enum { TIME_ZONE_MAX = 64 };
 /* The value of TZ for "UTC", an offset such as "+08:00", or a zone of this machine's tz database such as "Asia/Singapore". False:

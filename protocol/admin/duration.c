@@ -41,7 +41,7 @@ static int time_parse(const char *text, int64_t now_ms, int direction, bool is_l
     struct date d;
     if (duration_parse(slice_str(text), DURATION_MAX_MS, &ms) == 0)
         *ms_r = now_ms + direction * ms;
-    else if (date_read(text, &d))
+    else if (date_read(text, &d) && d.has_offset)
         *ms_r = date_ms(&d, is_last_day);
     else
         return ERR_INVALID;

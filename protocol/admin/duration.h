@@ -14,7 +14,7 @@ int duration_parse(struct slice text, int64_t max_ms, int64_t *ms_r);
 /* A number of units of unit_s seconds: either that number, or a duration that is a whole number of them. 0 or ERR_INVALID. */
 int duration_parse_units(struct slice text, unsigned unit_s, uint64_t max, uint64_t *n_r);
 
-/* Milliseconds since the epoch, from an age or a date. 0 or ERR_INVALID. */
+/* Milliseconds since the epoch, from an age or a date with an offset, which the dispatcher adds to arguments. 0 or ERR_INVALID. */
 int past_time_parse(const char *text, int64_t now_ms, int64_t *ms_r);
 /* The same from a duration that starts now, or a date, which may have passed. is_last_day: a day without a time stands for its end. */
 int future_time_parse(const char *text, int64_t now_ms, bool is_last_day, int64_t *ms_r);

@@ -28,7 +28,7 @@ async function restore(criteria) {
  * @returns {Api.Args<"undelete">} the narrowest criteria that select it
  */
 function criteriaOf(item) {
-  const [since, until] = [0, 1000].map(ms => new Date(item.deleted_ms + ms).toISOString().slice(0, 19));
+  const [since, until] = [0, 1000].map(ms => `${new Date(item.deleted_ms + ms).toISOString().slice(0, 19)}Z`);
   return { mailbox: item.mailbox, message: item.message_id || undefined, since, until };
 }
 

@@ -1,48 +1,12 @@
-// The out-of-office reply. The server stores instants in UTC; the user picks days in the browser's time zone.
+// The out-of-office reply.
 
 import { call } from "../lib/api.js";
 import { button, card, loaded, notice, page, toast } from "../lib/components.js";
+import { boundary, localDay, momentOf } from "../lib/days.js";
 import { confirmAction } from "../lib/dialogs.js";
 import { form } from "../lib/forms.js";
 import { locale, t } from "../lib/i18n.js";
 import { invalid, me } from "./common.js";
-
-/**
- * @param {string | null} text from the server: a day, or a day and a time
- * @param {boolean} isEnd
- * @returns {Date | undefined} the first moment with replies, or the last one
- */
-function momentOf(text, isEnd) {
-  if (!text)
-    return undefined;
-  const [day, clock = isEnd ? "24:00" : "00:00"] = text.split(" ");
-  return new Date(Date.parse(`${day}T${clock}Z`) - Number(isEnd));
-}
-
-/**
- * @param {Date | undefined} moment
- * @returns {string | undefined} the value of a date field
- */
-function localDay(moment) {
-  return moment && new Date(moment.getTime() - moment.getTimezoneOffset() * 60000).toISOString().slice(0, 10);
-}
-
-/**
- * @param {string | undefined} day of a date field
- * @param {boolean} isEnd
- * @param {string | null} stored kept if it is on that day, because it may have a time of day
- * @returns {string | undefined} the day's start or end for the server
- */
-function boundary(day, isEnd, stored) {
-  if (day === localDay(momentOf(stored, isEnd)))
-    return stored ?? undefined;
-  if (!day)
-    return undefined;
-  const moment = new Date(`${day}T${isEnd ? "24:00" : "00:00"}`);
-  if (!(moment.getFullYear() > 1971 && moment.getFullYear() < 9998))
-    throw invalid(t("Check the year of the dates."));
-  return moment.toISOString().slice(0, 16);
-}
 
 /**
  * @param {Api.Result<"user vacation">} reply

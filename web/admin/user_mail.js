@@ -2,7 +2,9 @@
 
 import { call, can } from "../lib/api.js";
 import { badge, button, card, columns, empty, facts, loaded, pagedTable, row } from "../lib/components.js";
+import { boundary, localDay, momentOf } from "../lib/days.js";
 import { h } from "../lib/dom.js";
+import { time } from "../lib/format.js";
 import { href } from "../lib/shell.js";
 import { downloadMail } from "./mail_download.js";
 import { restoreMail } from "./mail_restore.js";
@@ -54,17 +56,6 @@ function forwardingCard(address) {
 }
 
 /**
- * A date field cannot hold the time of day that mailctl and self-service can set.
- * @param {string} name
- * @param {string} label
- * @param {string | null} value
- * @returns {import("../lib/forms.js").Field}
- */
-function dayField(name, label, value) {
-  return { name, label: `${label} (UTC)`, value, type: value?.includes(":") ? "text" : "date" };
-}
-
-/**
  * @param {Api.User} user
  * @returns {HTMLElement}
  */
@@ -75,16 +66,18 @@ function vacationCard({ address, vacation }) {
   return card({ title }, loaded(async reload => {
     const reply = await call("user vacation", { address });
     const exists = reply.state !== "off";
+    const [start, end] = [momentOf(reply.from, false), momentOf(reply.until, true)];
     const change = () => edit({
       title,
       fields: [
         { name: "subject", label: "Subject", value: reply.subject, help: "Empty: derived from the subject of each message." },
         { name: "text", label: "Message", type: "textarea", value: reply.text, required: true },
-        dayField("from", "Start", reply.from),
-        dayField("until", "End", reply.until),
+        { name: "first", label: "First day", type: "date", value: localDay(start) },
+        { name: "last", label: "Last day", type: "date", value: localDay(end) },
       ],
       submit: "Save",
-      onSubmit: values => call("user vacation", { address, interval: reply.interval, ...values }),
+      onSubmit: ({ first, last, ...values }) => call("user vacation",
+        { address, interval: reply.interval, ...values, from: boundary(first, false, reply.from), until: boundary(last, true, reply.until) }),
       done: "Saved the out-of-office reply.",
     }, reload);
     const remove = () => destroy({
@@ -97,8 +90,8 @@ function vacationCard({ address, vacation }) {
     return [
       facts([
         ["State", stateBadge(VACATION_STATES, reply.state)],
-        ["Start (UTC)", reply.from],
-        ["End (UTC)", reply.until],
+        ["Start", start && time(start.getTime())],
+        ["End", end && time(end.getTime())],
         ["Subject", reply.subject],
         ["Message", reply.text && h("div", { class: "lines" }, reply.text)],
       ]),

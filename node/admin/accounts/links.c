@@ -168,7 +168,7 @@ static void user_invite(struct admin_call *c)
 // clang-format off
 
 #define LINK_EXPIRES_ARG(otherwise) \
-    {"expires", ADMIN_STRING, .time = true, .help = "a duration of up to 30d, or a time (UTC) (default: " otherwise ")"}
+    {"expires", ADMIN_STRING, .time = true, .help = "a duration of up to 30d, or a time (default: " otherwise ")"}
 #define LINK_COLUMNS {"url", "LINK", ADMIN_TEXT}, {"expires_ms", "EXPIRES", ADMIN_TIME}
 #define LINK_ABOUT \
     "Merlion does not send the link: pass it on yourself. It works once. A password change, a lock, a change of the " \

@@ -1,9 +1,11 @@
 /* Vacation replies in an accounts file: {"vacation": ADDRESS, "text": TEXT, ...}. A line is the whole reply, and an empty
  * text removes it. Replies are temporary and usually set by command, so --prune leaves them alone. */
 #include "node/admin/bulk/apply_type.h"
+#include "node/admin/dates.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
 #include "node/admin/sieve/vacation.h"
+#include "node/core/settings/settings.h"
 
 static Merlion__Command *set_command(const struct apply_change *change, struct store_view *v, struct arena *arena)
 {
@@ -18,6 +20,13 @@ static bool is_same(const struct store_vacation *a, const struct store_vacation 
            a->until_ms == b->until_ms && a->interval_s == b->interval_s && a->by_user == b->by_user;
 }
 
+/* If the file sets the zone, its dates are in that one, so that applying it twice changes nothing. */
+static struct slice zone_of(const struct apply *a, struct store_view *v)
+{
+    const struct apply_item *i = apply_find(a, APPLY_SETTING, slice_str(setting_name(SETTING_TIME_ZONE)));
+    return i ? slice_str(i->value[0] ? i->value : "UTC") : setting_value(v, SETTING_TIME_ZONE);
+}
+
 static void vacation_plan(struct apply *a, struct store_view *v, const struct apply_line *line)
 {
     struct store_vacation *wanted = arena_alloc(&a->arena, sizeof *wanted), is;
@@ -30,6 +39,12 @@ static void vacation_plan(struct apply *a, struct store_view *v, const struct ap
     if (!address || !apply_line_format_check(a, v, line, STORE_FORMAT_SIEVE) ||
         !apply_line_declare(a, line, "the vacation reply", address))
         return;
+    const struct slice zone = zone_of(a, v);
+    if (!admin_date_localize(line->object, "from", false, zone) ||
+        !admin_date_localize(line->object, "until", true, zone)) {
+        apply_wrong(a, line->number, "%s: " ADMIN_ZONE_UNKNOWN, address);
+        return;
+    }
     if (vacation_parse(line->object, wanted, &e) != 0 || set_by_parse(line->object, &wanted->by_user, &e) != 0) {
         apply_wrong(a, line->number, "%s: %s", address, e.text);
         return;
@@ -68,7 +83,7 @@ static bool owner_write(void *arg, const struct store_sieve *s)
 
     if (s->vacation && store_vacation_get(w->v, s->vacation, &vacation) == 0) {
         json_t *object = json_pack("{s:o}", "vacation", admin_text(script_owner_name(w->v, &s->owner)));
-        vacation_fields_add(&vacation, object);
+        vacation_fields_add(&vacation, setting_value(w->v, SETTING_TIME_ZONE), object);
         if (vacation.by_user)
             json_object_set_new(object, "set_by", json_string(set_by_name(true)));
         apply_line_write(w->a, object);

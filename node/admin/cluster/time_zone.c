@@ -36,7 +36,7 @@ ADMIN_OPERATION(cluster_time, 55, cluster_time,
     .name = "cluster time",
     .looks = true,
     .summary = "Show the cluster's time and time zone",
-    .about = "mailctl prints times in the zone of the setting `time_zone`, unless --time-zone names another. With --json, "
+    .about = "mailctl prints and reads times in the zone of the setting `time_zone`, unless --time-zone names another. With --json, "
              "`confirm` is the effect of the setting `mailctl.confirm`.",
     .manual = "guide/mailctl.md",
     .examples = "mailctl cluster time\nmailctl cluster time --time-zone Europe/Berlin\n",

@@ -14,7 +14,7 @@ bool admin_time(struct admin_call *c, const char *name, int64_t *ms_r)
     for (char *p = option; (p = strchr(p, '_'));)
         *p = '-';
     admin_fail(c, ERR_INVALID, NULL,
-               "--%s: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC) "
+               "--%s: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" "
                "or \"2026-12-22 23:30 +08:00\"",
                option, text);
     return false;

@@ -1,4 +1,4 @@
-/* Times in the arguments of a call: an age, or a date, which is in UTC unless it has an offset. Main loop. */
+/* Times in the arguments of a call: an age, or a date, which is in the cluster's time zone unless it has an offset. Main loop. */
 #ifndef NODE_ADMIN_MOMENT_H
 #define NODE_ADMIN_MOMENT_H
 

@@ -353,7 +353,7 @@ ADMIN_COROUTINE(user_reinstate)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-#define LEAVER_TIME "a duration (90d), the end of a day (2027-01-31), a time (\"2027-01-31 18:00\", UTC), or `never`"
+#define LEAVER_TIME "a duration (90d), the end of a day (2027-01-31), a time (\"2027-01-31 18:00\"), or `never`"
 
 ADMIN_OPERATION(user_leave, 425, user_leave,
     .name = "user leave",

@@ -137,7 +137,7 @@ static bool expires_arg(struct admin_call *c, struct app_password *p)
     if (future_time_parse(text, (int64_t)p->created * 1000, false, &expires_ms) != 0 ||
         expires_ms / 1000 <= p->created || expires_ms / 1000 > UINT32_MAX) {
         admin_fail(c, ERR_INVALID, ADD_HINT,
-                   "--expires %s: expected a duration such as 12h or 90d, or a future date (UTC) before 2106", text);
+                   "--expires %s: expected a duration such as 12h or 90d, or a future date before 2106", text);
         return false;
     }
     p->expires = (uint32_t)(expires_ms / 1000);
@@ -282,7 +282,7 @@ ADMIN_OPERATION(user_app_password_add, 500, user_app_password_add,
               .help = "only these, separated by commas: imap (includes jmap and dav), pop3, jmap, dav, submission, managesieve (default: all)"},
              {"networks", ADMIN_LIST, .help = "only from these addresses and networks, separated by commas; the user's own limit applies too"},
              {"expires", ADMIN_STRING, .time = true,
-              .help = "a duration (12h, 90d) or a time such as \"2030-06-30 18:00\" (UTC) (default: never)"}},
+              .help = "a duration (12h, 90d) or a time such as \"2030-06-30 18:00\" (default: never)"}},
     .columns = {{"name", "NAME", ADMIN_TEXT}, {"password", "PASSWORD", ADMIN_TEXT},
                 {"protocols", "PROTOCOLS", ADMIN_JOINED}, {"expires_ms", "EXPIRES", ADMIN_TIME}},
     .destroys = NOTHING,

@@ -1,4 +1,5 @@
 /* mailctl uptime. Main loop; the report is computed on the compute pool. */
+#include "node/admin/dates.h"
 #include "node/admin/steps.h"
 #include "node/operations/drill/record.h"
 #include "node/operations/monitor/uptime_record.h"
@@ -42,7 +43,7 @@ static bool time_read(const char *text, bool is_last_day, const struct uptime_qu
     struct date d;
     int64_t ms = 1000 * q->now_s;
     if (text && date_read(text, &d))
-        ms = d.has_offset ? date_ms(&d, is_last_day) : 1000 * tzif_to_utc(&q->zone, date_ms(&d, is_last_day) / 1000);
+        ms = date_ms(&d, is_last_day);
     else if (text && past_time_parse(text, ms, &ms))
         return false;
     *time_s_r = ms / 1000;
@@ -82,12 +83,8 @@ static bool query_read(struct admin_call *c, struct report_job *j)
     q->now_s = admin_now_ms(c) / 1000;
     q->delay_s = ROUND_MAX_S;
     q->target = uptime_target_get(v);
-    int rc =
-        tzif_open(slice_str(j->zone), &q->zone)
-            ? period_read(&c->request, q, &e)
-            : err_set(
-                  &e, ERR_INVALID,
-                  "the node does not know this time zone: expected UTC, an offset, or a name from its package tzdata");
+    int rc = tzif_open(slice_str(j->zone), &q->zone) ? period_read(&c->request, q, &e)
+                                                     : err_set(&e, ERR_INVALID, ADMIN_ZONE_UNKNOWN);
     if (rc)
         admin_fail(c, rc, NULL, "%s", e.text);
     return rc == 0;
@@ -201,7 +198,7 @@ ADMIN_OPERATION(uptime, 52, uptime,
              "Time without a measurement counts against availability, and percentages are "
              "rounded down. The error budget is the time that the target allows to be lost in the whole period. A second "
              "table counts the requests of real clients, without their own errors, in every hour that the period touches.\n\n"
-             "Unlike in other commands, months and dates are in the cluster's time zone, unless --time-zone names another. "
+             "Months and dates are in the cluster's time zone, unless --time-zone names another. "
              "Records are kept for 13 months. The exit status is 0 whether or not the target is met.",
     .manual = "guide/uptime.md",
     .examples = "mailctl uptime\nmailctl uptime last --csv\nmailctl uptime 2026-11\nmailctl uptime --since 2026-10-01 --until 2026-12-31\n",

@@ -78,8 +78,8 @@ static bool future_from_call(struct admin_call *c, const char *name, int64_t now
     for (char *p = option; (p = strchr(p, '_'));)
         *p = '-';
     admin_fail(c, ERR_INVALID, NULL,
-               "--%s %s: expected a duration such as 12h or 90d, or a future time such as \"2030-06-30 18:00\" (UTC)",
-               option, text);
+               "--%s %s: expected a duration such as 12h or 90d, or a future time such as \"2030-06-30 18:00\"", option,
+               text);
     return false;
 }
 

@@ -5,6 +5,7 @@
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
 #include "node/admin/sieve/sieve.h"
+#include "node/core/settings/settings.h"
 #include "node/transport/delivery/sieve/operator.h"
 #include "protocol/admin/date.h"
 #include "protocol/admin/duration.h"
@@ -46,7 +47,7 @@ static int date_take(const json_t *fields, const char *name, int64_t *ms_r, stru
     if (!text || date_parse(text, strcmp(name, "until") == 0, ms_r))
         return 0;
     return err_set(e, ERR_INVALID,
-                   "%s: expected a date such as 2027-01-08, \"2027-01-08 17:00\" (UTC) or \"2027-01-08 17:00 +01:00\", "
+                   "%s: expected a date such as 2027-01-08, \"2027-01-08 17:00\" or \"2027-01-08 17:00 +01:00\", "
                    "or none",
                    name);
 }
@@ -97,13 +98,14 @@ int vacation_parse(const json_t *fields, struct store_vacation *vacation, struct
     return vacation_check(vacation, e);
 }
 
-void vacation_fields_add(const struct store_vacation *vacation, json_t *fields)
+void vacation_fields_add(const struct store_vacation *vacation, struct slice zone, json_t *fields)
 {
     char date[DATE_TEXT_MAX];
+    const char *utc = slice_eq(zone, SLICE_LITERAL("UTC")) ? "" : " UTC";
     if (vacation->from_ms)
-        json_object_set_new(fields, "from", json_string(date_format(vacation->from_ms, false, date)));
+        json_object_set_new(fields, "from", json_sprintf("%s%s", date_format(vacation->from_ms, false, date), utc));
     if (vacation->until_ms)
-        json_object_set_new(fields, "until", json_string(date_format(vacation->until_ms, true, date)));
+        json_object_set_new(fields, "until", json_sprintf("%s%s", date_format(vacation->until_ms, true, date), utc));
     if (vacation->interval_s)
         json_object_set_new(fields, "interval", interval_json(vacation->interval_s));
     if (vacation->subject.n)
@@ -171,7 +173,7 @@ static void current_report(struct admin_call *c, json_t *data)
         int64_t now_ms = admin_now_ms(c);
         json_object_update_new(data,
                                json_pack("{s:s, s:s}", "state", vacation_state(&vacation, now_ms), "interval", "7d"));
-        vacation_fields_add(&vacation, data);
+        vacation_fields_add(&vacation, setting_value(v, SETTING_TIME_ZONE), data);
     }
 }
 
@@ -253,7 +255,7 @@ ADMIN_OPERATION(user_vacation, 680, user_vacation,
     .summary = "Set, show or turn off a user's out-of-office reply",
     .about = "Without options, shows the reply. --text or --file sets a new one, which replaces all earlier options. "
              "Other options alone change the existing reply.\n\n"
-             "A date is `2027-01-08`, or `\"2027-01-08 17:00\"`. It is in UTC unless an offset such as `+01:00` "
+             "A date is `2027-01-08`, or `\"2027-01-08 17:00\"`. It is in the cluster's time zone unless an offset such as `+01:00` "
              "follows, or --time-zone is given. `none` removes it. The day in --until is the last day with replies.\n\n"
              "The reply is independent of the user's own Sieve script, which still runs. Lists, junk and automatic "
              "mail get no reply. A reply that the user set in self-service (JSON: `set_by`) stops while the user may "

@@ -9,10 +9,10 @@
 #include <jansson.h>
 
 /* Sets what `fields` has of the strings "text", "subject", "from", "until" and "interval", and checks the result. The slices
- * then point into `fields`. Returns 0 or ERR_INVALID. */
+ * then point into `fields`. A date without an offset is in UTC. Returns 0 or ERR_INVALID. */
 int vacation_parse(const json_t *fields, struct store_vacation *vacation, struct err_detail *e);
-/* The inverse: adds those that are set to an object. */
-void vacation_fields_add(const struct store_vacation *vacation, json_t *fields);
+/* The inverse: adds those that are set to an object. The dates are in UTC, and say so unless that is the cluster's zone. */
+void vacation_fields_add(const struct store_vacation *vacation, struct slice zone, json_t *fields);
 
 /* "scheduled", "on" or "ended". */
 const char *vacation_state(const struct store_vacation *vacation, int64_t now_ms);

@@ -110,10 +110,11 @@ int restore_source_open(const struct restore_options *o, struct restore_source *
     if (o->as_of && !bucket)
         return err_set(e, ERR_INVALID, "--as-of needs a versioned bucket. To select a restore point, use --point");
     if (o->as_of && (past_time_parse(o->as_of, clock_wall_ms(), &s_r->place.as_of_ms) || s_r->place.as_of_ms <= 0))
-        return err_set(
-            e, ERR_INVALID,
-            "--as-of: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" (UTC)",
-            o->as_of);
+        return err_set(e, ERR_INVALID,
+                       "--as-of: invalid time %s: expected an age such as 4h or 2d, or a date with an offset, such as "
+                       "\"2026-12-22 15:30 +08:00\" or \"2026-12-22 07:30 UTC\". An offline command does not know the "
+                       "cluster's time zone",
+                       o->as_of);
     if (s_r->place.as_of_ms > clock_wall_ms())
         return err_set(e, ERR_INVALID, BACKUP_AS_OF_FUTURE);
     if (o->key_file && storage_keys_read_file(o->key_file, &s_r->keys, e))

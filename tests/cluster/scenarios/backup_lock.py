@@ -80,7 +80,7 @@ def run(t):
     t.say("all objects are locked, and their locks are extended")
 
     time.sleep(1)  # --as-of and the server's times have whole seconds
-    before = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime())
+    before = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
     time.sleep(1)
     attack(b)
     check("kept versions" in b.restore(code=TAMPERED), "the restore does not say that the backup was damaged")
@@ -93,8 +93,9 @@ def run(t):
     b.node.ctl("storage", "backup", "resume", "--yes")
     check(b.ask(*RUN)["points"] == 1 and len(b.ask("storage", "backup", "list", "--as-of", before)["points"]) == 2, "list --as-of")
     check(b.ask("storage", "backup", "restore", "--user", b.ann, "--as-of", before)["restored"] == 3, "storage backup restore --as-of")
-    check("no version" in b.restore("--as-of", "2020-01-01", code=1), "a time before the first backup")
+    check("no version" in b.restore("--as-of", "2020-01-01 UTC", code=1), "a time before the first backup")
     check("invalid time" in b.restore("--as-of", "yesterday", code=2), "an invalid time")
-    check("in the future" in b.restore("--as-of", "2099-01-01", code=2), "a future time hides the attack")
+    check("with an offset" in b.restore("--as-of", "2020-01-01 12:00", code=2), "maild has guessed a time zone")
+    check("in the future" in b.restore("--as-of", "2099-01-01 +08:00", code=2), "a future time hides the attack")
     b.restore("--as-of", before)
     t.say("as of the time before the attack: " + b.mail.check_all([b.node]))

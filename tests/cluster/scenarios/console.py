@@ -483,7 +483,7 @@ def domain_administrator(c):
     c.fill("Forward to", ANN)
     c.submit("Save", "Keeps a copy")
     c.button("Set up a reply")
-    c.fill_all({"Subject": MARKUP, "Message": "Back in January.\nAsk Ann.", "End (UTC)": "2099-01-08"})
+    c.fill_all({"Subject": MARKUP, "Message": "Back in January.\nAsk Ann.", "Last day": "2099-01-08"})
     c.submit("Save", "Ask Ann.")
     c.button("Share mailboxes")
     c.fill("Members", ANN)

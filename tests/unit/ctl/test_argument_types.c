@@ -113,10 +113,11 @@ static void times(void **state)
         assert_int_equal(future_time_parse(cases[i].text, now_ms, true, &ms), rc);
         assert_true(rc || ms == now_ms + cases[i].days * DURATION_DAY_MS);
     }
-    assert_int_equal(future_time_parse("1970-01-03", now_ms, true, &ms), 0);
+    assert_int_equal(future_time_parse("1970-01-03 UTC", now_ms, true, &ms), 0);
     assert_int_equal(ms, 3 * DURATION_DAY_MS);
-    assert_int_equal(past_time_parse("1970-01-03", now_ms, &ms), 0);
+    assert_int_equal(past_time_parse("1970-01-03 UTC", now_ms, &ms), 0);
     assert_int_equal(ms, 2 * DURATION_DAY_MS);
+    assert_int_equal(past_time_parse("1970-01-03 12:00", now_ms, &ms), ERR_INVALID);
 }
 
 int main(void)

@@ -236,7 +236,7 @@ static void test_dates(void **state)
         int rc = vacation_parse(fields, &v, NULL);
         assert_int_equal(rc == 0 ? (v.from_ms + v.until_ms) / 1000 : -1, cases[i].seconds);
         if (rc == 0) {
-            vacation_fields_add(&v, written);
+            vacation_fields_add(&v, SLICE_LITERAL("UTC"), written);
             assert_int_equal(vacation_parse(written, &again, NULL), 0);
             assert_true(again.from_ms == v.from_ms && again.until_ms == v.until_ms);
         }
