@@ -167,25 +167,6 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
     return 0;
 }
 
-/* Commands of release 0.3, which take the last value of a repeated option. Scripts may rely on that. Add none. */
-static bool takes_last_value(const struct admin_verb *v)
-{
-    static const char names[] =
-        ",alias add,alias list,alias remove,alias set,apply,audit,backup,backup list,backup verify,"
-        "certificate list,certificate renew,cluster init,cluster join,cluster renew,domain add,domain check,"
-        "domain dns,domain list,domain remove,domain sign,domain unsign,export,import,leader transfer,"
-        "mailbox list,mailbox status,member add,member list,member readdress,member remove,member replace,"
-        "member role,node drain,node undrain,queue cancel,queue flush,queue hold,queue list,queue release,"
-        "queue retry,queue show,queue stats,restore,session kick,session list,settings get,settings list,"
-        "settings set,share add,share list,share remove,status,trace,undelete,undelete list,upgrade,"
-        "upgrade finalize,user add,user hold,user list,user lock,user passwd,user quota,user release,user remove,"
-        "user retention,user show,user unlock,verify,";
-    char name[64];
-
-    (void)snprintf(name, sizeof(name), ",%s,", v->name);
-    return strstr(names, name) != NULL;
-}
-
 /* "--name VALUE" of the verb itself; what has a place may be named as well. ERR_NOTFOUND: it has no such option. */
 static int verb_option(struct options *o, struct words *w, const char *name, const char *after,
                        struct err_detail *detail)
@@ -202,11 +183,8 @@ static int verb_option(struct options *o, struct words *w, const char *name, con
             json_object_set_new(o->args, a->name, json_true());
             return after ? err_set(detail, ERR_INVALID, "%s takes no value", name) : 0;
         }
-        if (a->type != ADMIN_LIST && json_object_get(o->args, a->name)) {
-            if (!takes_last_value(v))
-                return err_set(detail, ERR_INVALID, "%s may be given only once", name);
-            o->warning = "an option is given more than once; only its last value is used";
-        }
+        if (a->type != ADMIN_LIST && json_object_get(o->args, a->name))
+            return err_set(detail, ERR_INVALID, "%s may be given only once", name);
         int rv = value_take(w, name, after, &value, detail);
         rv = rv != 0 ? rv : arg_set(o, a, value, detail);
         while (rv == 0 && a->variadic && !after && w->at + 1 < w->argc && w->argv[w->at + 1][0] != '-')

@@ -14,6 +14,7 @@ static void dry_run_failed(struct admin_client *client, int code, const char *te
     struct dry_run *d = container_of(client, struct dry_run, client);
     struct admin_call *c = d->preview;
     json_t *refusal = admin_text(slice_str(code == ERR_CANCELED ? "" : text));
+    admin_client_close(client);
     mem_free(d);
     json_object_set_new(admin_result(c), "refusal", refusal);
     if (code != ERR_CANCELED)

@@ -118,7 +118,7 @@ def cut_off(operator):
 def drill(operator):
     """Under the sandbox of maild.service, and systemd's watchdog."""
     first = operator.machines["mail1"]
-    eventually(lambda: "refused" not in first.feed("mailctl cluster drill --preview", ""), "a drill stays unsafe", 60)
+    eventually(lambda: "refused" not in str(first.output("mailctl cluster drill --preview")), "a drill stays unsafe", 60)
     operator.follow(recipe("Rehearse a failover"))
     record = json.loads("".join(first.output("mailctl cluster drill status --json")))
     waits = [step["wait_ms"] for step in record["steps"] if step["kind"] == "away"]

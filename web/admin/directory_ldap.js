@@ -115,7 +115,7 @@ async function syncResult(result, allowRemovals) {
   const { domain, dry_run, changed = 0, skipped = 0, held_removals: held = 0 } = result;
   const totals = `${count(changed, "change")}, ${count(skipped, "entry", "entries")} skipped.`;
   return [
-    dry_run ? notice("neutral", `Preview: ${totals} Nothing was changed.`) : notice("good", `Sync complete: ${totals}`),
+    dry_run ? notice("neutral", `Preview: ${totals} Nothing was changed.`) : skipped ? notice("warning", `Partly synced: ${totals}`) : notice("good", `Sync complete: ${totals}`),
     held > 0 && notice("warning", h("p", {}, `A sync holds ${count(held, "removal")}, because the directory lacks unusually many entries.`),
       button("Allow removals", () => allowRemovals(held), { kind: "danger", small: true })),
     result.changes.length > 0 && await pagedTable("Changes", [

@@ -11,6 +11,7 @@
 #include "node/admin/steps.h"
 #include "node/groupware/scheduling/leavers.h"
 #include "node/pairing/routes.h"
+#include "protocol/admin/result.h"
 #include "store/address_change.h"
 #include "store/dormant.h"
 #include "store/removal.h"
@@ -72,7 +73,7 @@ static void meetings_add(json_t *data, const json_t *found)
     json_t *rows = json_array();
     size_t n = json_array_size(found);
     if (!found)
-        admin_note(data, json_string("This node cannot read the user's meetings."));
+        admin_incomplete(data, json_string("This node cannot read the user's meetings: ask another node."));
     else if (n > 0)
         admin_note(data, json_sprintf("Future meetings that the user organizes: %zu", n));
     for (size_t i = 0; i < n && i < REFERRERS_MAX; i++) {

@@ -506,8 +506,6 @@ void steps_gaps_say(const struct trail *t, struct store_view *v, json_t *notes)
 
 static void notes_say(const struct rows *r, unsigned silent_n, json_t *notes)
 {
-    if (silent_n)
-        json_array_append_new(notes, json_string("Records from nodes that did not respond are not shown."));
     if (json_array_size(r->all) == 0 && !silent_n && json_array_size(notes) == 0)
         json_array_append_new(notes, json_string("No matching mail found within the retention period of "
                                                  "trace records (mailctl settings get trace.days)."));

@@ -4,6 +4,7 @@
 #include "node/admin/audit/steps.h"
 #include "node/admin/common/moment.h"
 #include "node/core/runtime/address.h"
+#include "protocol/admin/result.h"
 #include "store/ownership.h"
 
 #include <stdio.h>
@@ -15,7 +16,8 @@ struct trace_flow {
     struct compute_job job;
     struct admin_call *call;
     struct trail *trail;
-    bool again; /* there is another question */
+    bool again;      /* there is another question */
+    bool lacks_node; /* one that serves clients has not answered */
     json_t *answer;
     struct steps_context context;
 };
@@ -105,6 +107,7 @@ static void answers_read(struct compute_job *job)
             trail_take(f->trail, a->node, buf_slice(&a->bytes));
         else if (q->without_n < REPLICATION_MEMBERS_MAX)
             q->without[q->without_n++] = a->node;
+        f->lacks_node |= !a->heard && !a->optional;
         buf_close(&a->bytes);
     }
     next_write(f);
@@ -119,6 +122,8 @@ static void answers_done(struct task *t)
         questions_ask(f->call->host->questions, &f->question);
         return;
     }
+    if (f->lacks_node)
+        admin_incomplete(f->answer, json_string("Records from nodes that did not respond are not shown."));
     admin_ok(f->call, f->answer);
     flow_free(f);
 }

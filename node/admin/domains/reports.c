@@ -9,6 +9,7 @@
 #include "node/identity/directory/directory.h"
 #include "node/transport/domain/report_scan.h"
 #include "node/core/runtime/body_source.h"
+#include "protocol/admin/result.h"
 #include "store/domain_place.h"
 
 #include <stdio.h>
@@ -86,11 +87,7 @@ static void setup_explain(const struct reports_call *r, json_t *notes)
 static json_t *notes_of(const struct reports_call *r, const json_t *result)
 {
     json_t *notes = json_array();
-    if (r->state != REPORT_SCAN_DONE)
-        json_array_append_new(notes, json_sprintf("INCOMPLETE: the scan stopped at its limit of %d reports or %d "
-                                                  "minutes. Choose a shorter period with --since.",
-                                                  REPORT_SUMMARY_REPORTS_MAX, SCAN_MINUTES_MAX));
-    else if (total_of(result, "reporters") + total_of(result, "unreadable") == 0)
+    if (r->state == REPORT_SCAN_DONE && total_of(result, "reporters") + total_of(result, "unreadable") == 0)
         setup_explain(r, notes);
     if (json_get_int(result, "unauthenticated") && !r->scan.query.unauthenticated)
         json_array_append_new(notes, json_string("Unauthenticated reports may be forged, so they are only listed by "
@@ -110,6 +107,10 @@ static void result_build(struct reports_call *r)
                           q->until_ms == INT64_MAX ? json_null() : json_integer(q->until_ms), "complete",
                           r->state == REPORT_SCAN_DONE, "notes", notes_of(r, summary));
     json_object_update(r->result, summary);
+    if (r->state != REPORT_SCAN_DONE)
+        admin_incomplete(r->result, json_sprintf("The scan stopped at its limit of %d reports or %d minutes. Choose a "
+                                                 "shorter period with --since.",
+                                                 REPORT_SUMMARY_REPORTS_MAX, SCAN_MINUTES_MAX));
     json_decref(summary);
 }
 

@@ -15,6 +15,7 @@
 #include "node/identity/auth/web_login.h"
 #include "node/transport/senders/entry.h"
 #include "protocol/admin/display_name.h"
+#include "protocol/admin/result.h"
 #include "store/secured.h"
 
 enum { STEPS_MAX = 5000, LEASE_POLL_MS = 100 };
@@ -46,9 +47,11 @@ static void token_reviews_add(json_t *report)
 
 static void revocation_todos_add(json_t *report, struct store_view *v, const struct store_account *a)
 {
-    if (json_get_int(report, "other_api_tokens"))
+    if (json_get_int(report, "other_api_tokens")) {
+        admin_incomplete(report, json_string("API tokens that the user has made still work."));
         todo_add(report, "revoke-api-tokens", "Ask an administrator to revoke the API tokens that the user has made.",
                  "user credentials revoke");
+    }
     token_reviews_add(report);
     if (!account_has_provider(v, a))
         return;
@@ -56,6 +59,7 @@ static void revocation_todos_add(json_t *report, struct store_view *v, const str
              "End the user's sessions and refresh tokens at the OpenID provider: they can still get new tokens.", NULL);
     if (store_view_format(v) < STORE_FORMAT_ADMISSION) {
         json_object_set_new(report, "oauth_tokens", json_false());
+        admin_incomplete(report, json_string("The user's OAuth tokens still work."));
         todo_add(report, "finalize-upgrade",
                  "OAuth tokens were not revoked. Finalize the cluster's upgrade, and repeat this action.", NULL);
     }

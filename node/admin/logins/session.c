@@ -6,6 +6,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/logins/web_logins.h"
 #include "node/admin/steps.h"
+#include "protocol/admin/result.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -68,15 +69,21 @@ static json_t *sessions_collect(const struct sessions_flow *f, bool ends)
     (void)admin_ask(f->call, &q);
     struct store_view *v = admin_view_if_possible(f->call);
     json_t *rows = json_array(), *silent = json_array();
+    json_t *data = admin_own(f->call, json_pack("{s:o, s:o}", "silent", silent, "sessions", rows));
     json_int_t n = 0;
     for (unsigned i = 0; v && i < q.answer_n; i++) {
         if (q.answers[i].heard)
             n += rows_add(rows, v, f, &q.answers[i]);
         else
             json_array_append_new(silent, admin_node_name(v, q.answers[i].node));
+        if (!q.answers[i].heard && !q.answers[i].optional && !admin_is_incomplete(data))
+            admin_incomplete(data,
+                             json_sprintf("Sessions on nodes that did not respond %s.",
+                                          ends ? "may still be open: try again, or lock the user" : "are not listed"));
     }
     question_close(&q);
-    return admin_own(f->call, json_pack("{s:I, s:o, s:o}", "total", n, "silent", silent, "sessions", rows));
+    json_object_set_new(data, "total", json_integer(n));
+    return data;
 }
 
 /* An address of a user, or a session's id. False when the call has failed. */

@@ -3,6 +3,7 @@
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/core/runtime/proposal.h"
+#include "protocol/admin/result.h"
 
 enum { LIST_DEFAULT = 100, LIST_MAX = 2000, DESTINATIONS_SHOWN = 50 };
 
@@ -180,10 +181,10 @@ static json_t *control_answer(const struct control *k)
 {
     const struct queue_scan *s = k->scan;
     json_t *data = json_pack("{s:o}", "messages", queue_json_number(k->changed));
-    if (s->spared)
-        json_object_update_new(
-            data, json_pack("{s:o, s:[o]}", "skipped", queue_json_number(s->spared), "notes",
-                            json_sprintf("Skipped %llu: %s.", (unsigned long long)s->spared, spared_text(s))));
+    if (s->spared) {
+        json_object_set_new(data, "skipped", queue_json_number(s->spared));
+        admin_incomplete(data, json_sprintf("Skipped %llu: %s.", (unsigned long long)s->spared, spared_text(s)));
+    }
     return data;
 }
 

@@ -212,7 +212,7 @@ static struct upload *chunk_take(struct admin_call *c)
     u = u ? u : mem_zalloc(sizeof *u);
     if (offset == 0)
         buf_clear(&u->text);
-    if (offset == buf_len(&u->text) && admin_arg_given(&c->request, "base64"))
+    if (offset == buf_len(&u->text) && (admin_arg_given(&c->request, "base64") || c->request.preview))
         rc = base64_decode(slice_str(arg(c, "base64")), STORE_SCRIPT_MAX - buf_len(&u->text), &u->text);
     if (rc == 0)
         return u;

@@ -31,7 +31,7 @@ def user_import(node, api):
     check(ANN not in addresses(api), "a preview has made a change")
 
     invalid = TABLE + f"bob@{OURS};;short;;\nnobody@unknown.example;;;;\n"
-    errors = api.call("user import", csv=invalid, dry_run=True, file="staff.csv")["errors"]
+    errors = api.partly("user import", csv=invalid, dry_run=True, file="staff.csv")["errors"]
     check([error.split(": ")[0] for error in errors] == ["staff.csv:4", "staff.csv:5"], errors)
     for args, text in (({"csv": invalid}, "and 1 more"), ({"csv_base64": "UEsDBA=="}, "workbook"), ({"csv_base64": "*"}, "base64"),
                        ({}, "either"), ({"csv": TABLE, "dryrun": True}, "dryrun"), ({"csv": TABLE, "dry_run": "yes"}, "dry_run"),
@@ -66,19 +66,19 @@ def results_as_data(api):
     check([r["name"] for r in many["change_records"]] == [f"r{i}@{OURS}" for i in range(MANY)], "records are lost between pieces")
 
     table = f"user,password\n{new},short\nx@unknown.example,\n"
-    result = api.call("user import", csv=table, file="7: no such domain; add it with mailctl", dry_run=True)
+    result = api.partly("user import", csv=table, file="7: no such domain; add it with mailctl", dry_run=True)
     check(result["error_code"] == "invalid" and result["error_details"] == [
         {"line": 2, "code": None, "name": None}, {"line": 3, "code": "unknown-domain", "name": "x@unknown.example"}], result)
 
 
 def confinement(node, admin, api):
     def preview(table):
-        return api.call("user import", csv=table, dry_run=True)
+        return api.partly("user import", csv=table, dry_run=True)
 
     outside = [json.dumps(preview(f"user,quota\n{address},1G\n")).replace(address, "X")
                for address in (EVE, f"nobody@{THEIRS}", "nobody@unknown.example")]
     check(len(set(outside)) == 1 and "within your domains" in outside[0], outside)
-    targets = [json.dumps(preview(f"alias,targets\nteam@{OURS},{address}\n")).replace(address, "X")
+    targets = [json.dumps(api.call("user import", csv=f"alias,targets\nteam@{OURS},{address}\n", dry_run=True)).replace(address, "X")
                for address in (EVE, f"nobody@{THEIRS}", "nobody@unknown.example")]
     check(len(set(targets)) == 1 and "+ alias" in targets[0], targets)
 

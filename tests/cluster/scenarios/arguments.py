@@ -119,7 +119,7 @@ def ignored(t, node):
             f"olga@{DOMAIN}", [], False):
         said = node.ctl("import", t.dir + "/old/%n", "--users", "-", *options, text=f"user,hash\n{user},{hashed}\n").stdout
         check(("hash was not used for 1 existing user" in said) == is_told, f"{user} {options}: {said}")
-    check("only its last value" in node.ctl("audit", "--since", "1h", "--since", "2h").stderr, "a repeated option gets no warning")
+    check(node.ctl("audit", "--since", "1h", "--since", "2h", ok=False).returncode == USAGE, "one value of a repeated option is dropped")
     check("is ignored" in node.ctl("user", "unlock", ANN, "--password-stdin", text="\n").stderr, "an unused password gets no warning")
 
 

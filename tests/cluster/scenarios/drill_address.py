@@ -32,7 +32,7 @@ class Watcher(threading.Thread):
 
 def wait_safe(asked):
     def refusal():
-        return [e["title"] for e in asked.ask("cluster drill --preview")["effects"] if e["code"] == "refused"]
+        return asked.ask("cluster drill --preview")["refusal"]
     wait_for(lambda: not refusal(), PATIENCE_S, refusal, 0.5)
 
 

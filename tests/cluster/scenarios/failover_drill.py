@@ -12,6 +12,7 @@ import time
 from support.alerts import Hooks
 from support.cluster import TOP, check, wait_for
 from support.health import wait_job_result
+from support.mailctl import outcome
 from support.probe import probe_start, probed_cluster, server_setting, trusting_cluster, wait_probe
 from support.restore import restored_node
 from support.web import Page, origin
@@ -28,8 +29,7 @@ def ask(node, command, status):
 
 
 def refusal(node, *options):
-    effects = json.loads(node.ctl("cluster", "drill", "--preview", "--json", *options).stdout)["effects"]
-    return "".join(e["title"] for e in effects if e["code"] == "refused")
+    return outcome(node, "cluster", "drill", "--preview", *options)["refusal"]
 
 
 def wait_safe(node, *options):

@@ -6,7 +6,7 @@ from support.api import Api
 from support.clock import Clock
 from support.cluster import check, wait_for
 from support.mail import Imap, Smtp
-from support.mailctl import ask, effects
+from support.mailctl import ask, effects, partly
 from support.terminal import at_terminal
 
 DAY_S = 24 * 3600
@@ -52,7 +52,6 @@ def counts(node, ann, bob, held):
         f"user protocols {ann} --imap off": {"imap-off": (1, 0)},
         f"user lock {ann} --refuse-mail": {"locked": (1, 0), "mail-rejected": (1, 0)},
         f"user lock {ann} --only-sending": {"sending-stopped": (1, 0)},
-        "user lock nobody@example.sg": {},
         "user totp policy cluster all": {"password-refused": (8, 0), "second-factor-missing": (8, 0)},
         "user totp policy cluster none": {},
         "user app-password policy cluster required": {"password-refused": (8, 0)},
@@ -82,6 +81,44 @@ def queue(node):
     smtp.quit()
     found = effects(node, "queue cancel --domain far.example")
     check(found == {"queue-canceled": (1, 2)}, f"queue cancel: {found}")
+    check(len(ask(node, "queue", "list")["queue"]) == 2, "the preview has canceled mail")
+
+
+def refusals(t, node, ann, bob, held):
+    """A preview gives the refusal of its command, whether the handler or the store refuses it, and changes nothing."""
+    nobody, script = f"nobody@{DOMAIN}", os.path.join(t.folder("files"), "rules.sieve")
+    before = node.ctl("export").stdout
+    for command in (
+            f"user remove {held}", f"user remove {nobody}", f"room remove {ann}", f"domain remove {DOMAIN}", f"alias remove {nobody}",
+            f"user lock {nobody}", f"user lock {ann} --refuse-mail --only-sending", f"user quota {nobody} 5G", f"user secure {nobody}",
+            f"user leave {ann} --hand-to {nobody}", f"user rename {ann} {bob}", f"user rename {ann} ann@nowhere.example",
+            f"user release {nobody}", f"user retention {ann} many", f"user protocols {nobody} --imap off",
+            f"user networks {ann} --all nonsense", f"user app-password remove {ann} Phone", f"user credentials revoke {nobody}",
+            "user totp policy nowhere.example all", f"user app-password policy {nobody} required", f"share create {ann}",
+            f"domain rename {DOMAIN} example.org", "domain alias remove nowhere.example", "domain suspend nowhere.example",
+            "domain limit nowhere.example --quota 5G", f"domain move {DOMAIN} --to nowhere", f"directory remove {DOMAIN}",
+            f"directory sync {DOMAIN}", f"directory set {DOMAIN} --base dc=example", f"oidc remove {DOMAIN}",
+            f"oidc set {DOMAIN} --audience mail", f"role grant {nobody} helpdesk --domain example.org", f"role revoke {ann}",
+            "token remove nothing", f"expire remove {ann} Trash", f"expire set {nobody} INBOX 5", "expire run --domain nowhere.example",
+            "queue cancel", "settings set trace.days many", "settings set nothing 1", "settings remove trace.days 1", "cluster drill"):
+        refusal = partly(node, *command.split(), "--preview")["refusal"]
+        real = node.ctl(*command.split(), "--yes", "--json", ok=False)
+        check(real.returncode and json.loads(real.stderr)["error"] == refusal, f"{command}: the preview says {refusal!r}: {real}")
+    r = node.ctl("user", "remove", held, "--preview", ok=False)
+    check(r.returncode == 1 and "would be refused" in r.stderr and "legal hold" in r.stderr, r)
+    api = Api.with_token(node, strict=True)
+    check("legal hold" in api.partly("preview", operation="user remove", address=held)["refusal"], "the API's preview lacks the refusal")
+    for text, status in ("keep;", 0), ("keep", 2):
+        with open(script, "w") as f:
+            f.write(text)
+        r = node.ctl("sieve", "put", ann, "rules", script, "--preview", ok=False)
+        check(r.returncode == status, f"the preview of the script {text!r}: {r}")
+    for command in (f"user remove {ann}", f"user rename {ann} anna@{DOMAIN}", f"user secure {ann}", f"user leave {ann}",
+                    f"role grant {ann} helpdesk --domain example.org", f"share create team@{DOMAIN} {ann}", "upgrade finalize"):
+        check(ask(node, *command.split(), "--preview")["refusal"] == "", f"{command} would be refused")
+    check(node.ctl("export").stdout == before, "a preview has changed something")
+    node.ctl("verify")
+    check(node.readyz(), "a preview has drained the node")
 
 
 def questions(t, node, ann):
@@ -149,6 +186,7 @@ def run(t):
     for user in (ann, bob, held):
         mail_add(node, user, 10)
     counts(node, ann, bob, held)
+    refusals(t, node, ann, bob, held)
     queue(node)
     questions(t, node, ann)
     rights(node, ann, other)

@@ -12,7 +12,7 @@ from support.credentials import Provider
 from support.dns import Dns
 from support.jmap import Jmap
 from support.ldap import Slapd
-from support.mailctl import ask
+from support.mailctl import ask, partly
 from support.managesieve import ManageSieve
 from support.oidc import token_login
 from support.sessions import login, refused, wait_closed
@@ -49,7 +49,7 @@ def new_password(node):
     node.ctl("role", "revoke", robert)
     node.ctl("user", "app-password", "add", robert, "Phone")
     helpdesk = Api.with_token(node, "--role", "helpdesk", "--domain", "example.org", strict=True)
-    result = helpdesk.call("user credentials revoke", address=robert)
+    result = helpdesk.partly("user credentials revoke", address=robert)
     check((result["app_passwords"], result["api_tokens"], codes(result["todo"])) == (["Phone"], [], ["revoke-api-tokens"]), result)
     check(ask(node, "user", "lock", robert)["still_valid"]["api_tokens"] == ["laptop"], "a lock does not name the token")
     said = node.ctl("user", "remove", robert, "--yes").stdout
@@ -212,7 +212,7 @@ def before_finalize(t):
         login(node, "imap", NEW, user)
         login(node, "imap", PASSWORD, user)
         for finalized in False, True:
-            report = ask(node, "user", "secure", user, "--yes")
+            report = (ask if finalized else partly)(node, "user", "secure", user, "--yes")
             check(report["oauth_tokens"] == finalized != ("finalize-upgrade" in codes(report["todo"])), report)
             check(not report["password"] and "change-directory-password" in codes(report["todo"]), report)
             node.ctl("user", "unlock", user)

@@ -167,7 +167,7 @@ def run(t):
 
     b.kill()
     data, rows = trace(a, "<life@submit>")
-    check(data["silent"] == [b.name] and any("did not respond" in n for n in data["notes"]), f"who is missing? {data}")
+    check(data["silent"] == [b.name] and any("did not respond" in n for n in data["incomplete"]), f"who is missing? {data}")
     expect(rows, *came, ("is gone from", None, user, "INBOX"))
     b.start()
     cluster.wait_well()

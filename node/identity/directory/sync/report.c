@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "node/core/cluster/problems.h"
 #include "node/identity/directory/sync/service_state.h"
+#include "protocol/admin/result.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -232,9 +233,11 @@ static json_t *result_answer(const struct sync_job *job)
     json_t *data = page_make(job, 0);
     json_t *notes = json_array();
     if (run->held)
-        json_array_append_new(notes, json_sprintf("A sync holds the removals, because %s. To confirm them, run mailctl "
-                                                  "directory sync %s --allow-removals %zu",
-                                                  held, domain, sync_removals_total(&run->removals)));
+        admin_incomplete(data, json_sprintf("A sync holds the removals, because %s. To confirm them, run mailctl "
+                                            "directory sync %s --allow-removals %zu",
+                                            held, domain, sync_removals_total(&run->removals)));
+    if (run->skipped)
+        admin_incomplete(data, json_sprintf("Invalid or conflicting entries are skipped: %zu.", run->skipped));
     json_array_extend(notes, run->notes);
     if (run->ignored)
         json_array_append_new(notes,
