@@ -12,7 +12,9 @@
 [[nodiscard]] uint64_t store_postmaster_first_user(struct store_view *v, struct slice domain);
 /* Whether neither a named recipient nor an administrator gets the mail for the domain's postmaster. */
 [[nodiscard]] bool store_postmaster_is_missing(struct store_view *v, struct slice domain);
-/* Visits the postmaster addresses for which that is true, among those of the cluster and of the first `domains_max` domains. */
+/* Whether the address has no recipient, but would have one if a postmaster were named. Call it before store_list_end. */
+[[nodiscard]] bool store_list_awaits_postmaster(const struct store_list *l);
+/* Visits the postmaster addresses that are missing, among those of the cluster and of the first `domains_max` domains. */
 void store_postmasters_missing(struct store_view *v, unsigned domains_max,
                                void (*each)(void *arg, struct slice address), void *arg);
 

@@ -68,7 +68,8 @@ struct store_list {
     uint64_t home;                /* hash of the domain of the address itself */
     bool elsewhere;               /* the address itself is in no domain of ours */
     bool truncated;
-    bool no_first_user; /* treat the postmaster as STORE_FORMAT_SAFE_DEFAULTS does, in any format */
+    bool no_first_user;    /* treat the postmaster as STORE_FORMAT_SAFE_DEFAULTS does, in any format */
+    bool lacks_postmaster; /* the search for a postmaster has found nobody */
     struct resolve_foreign *foreign;
     struct slice watched; /* is this address met? */
     bool met;
@@ -396,8 +397,10 @@ static void postmaster_go_on(struct store_list *l, struct store_view *v, const s
     } else if (somebody || postmaster_keep(l, v, store_postmaster_administrator(v, domain)) ||
                (takes_any_user && postmaster_keep(l, v, store_postmaster_first_user(v, domain)))) {
         l->room |= l->allowance;
-    } else if (takes_any_user) {
-        catch_all(l, v, address);
+    } else {
+        l->lacks_postmaster = true;
+        if (takes_any_user)
+            catch_all(l, v, address);
     }
 }
 
@@ -559,6 +562,11 @@ bool list_contains_sender(struct store_view *v, struct slice address, struct lis
 bool store_list_go_on(struct store_list *l, struct store_view *v)
 {
     return steps_run(l, v, LOOKUPS_PIECE);
+}
+
+bool store_list_awaits_postmaster(const struct store_list *l)
+{
+    return l->lacks_postmaster && l->found == 0 && l->denied == 0;
 }
 
 bool store_list_journaled(const struct store_list *l)

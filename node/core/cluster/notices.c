@@ -220,7 +220,7 @@ void notices_add(const struct replication_status *s, struct store *store, json_t
                       "administrator. Add a target with mailctl alias add, or run mailctl alias remove"),
                   addresses_notice("aliases", missing_postmasters(store), "postmaster-missing",
                                    "postmaster addresses that reach neither a named user nor an administrator",
-                                   "Run mailctl settings set postmaster ADDRESS"),
+                                   "Their mail is deferred until you run mailctl settings set postmaster ADDRESS"),
                   addresses_notice(
                       "aliases", aliases_find(store, HAS_DEAD_TARGET), "alias-target-unknown",
                       "aliases with a target that has no recipient",

@@ -8,6 +8,7 @@
 #include "node/transport/senders/policy.h"
 #include "store/domain_limits.h"
 #include "store/ownership.h"
+#include "store/postmaster.h"
 #include "store/subaddress.h"
 
 #include <stdio.h>
@@ -35,7 +36,10 @@ static void found(struct store_list **l, const struct resolve_foreign *elsewhere
 {
     _Static_assert(sizeof elsewhere->text <= RECIPIENT_FOREIGN_BYTES, "what the store finds fits");
     r->journaled = store_list_journaled(*l);
+    const bool awaits_postmaster = store_list_awaits_postmaster(*l);
     r->kind = recipient_kinds[store_list_end(l, &r->accounts, &r->n)];
+    if (awaits_postmaster && r->kind != RECIPIENT_MANY) /* RFC 5321 4.5.1: it must not bounce */
+        r->kind = RECIPIENT_UNASSIGNED;
     memcpy(r->foreign, elsewhere->text, elsewhere->n);
     r->foreign_bytes = elsewhere->n;
     r->foreign_n = elsewhere->count;

@@ -145,12 +145,15 @@ def postmasters(w):
 
     w.ctl("domain", "add", "bare.example")
     w.ctl("alias", "add", "info@bare.example", "owner@far.example")
+    w.ctl("alias", "add", "abuse@bare.example", "postmaster@bare.example")
+    for address, code in ("abuse@bare.example", "451"), ("PostMaster+x@bare.example", "451"), ("nobody@bare.example", "550"):
+        check(code in (inbound(w, "nobody", PAT, address, PAT) or ""), f"{address} does not get {code}")
     refusal = inbound(w, "nobody", PAT, "postmaster@bare.example", PAT)
-    check("550" in (refusal or "") and missing() == ["postmaster@bare.example", "postmaster"], f"{refusal}; status names {missing()}")
+    check("4.3.5" in (refusal or "") and missing() == ["postmaster@bare.example", "postmaster"], f"{refusal}; status names {missing()}")
     w.user("aaron@bare.example")
     w.ctl("domain", "add", "bare.example", "--catch-all", "aaron@bare.example")
     for address in "postmaster@bare.example", "postmaster":
-        check("550" in (inbound(w, "ordinary", PAT, address, PAT) or ""), f"an ordinary user gets the mail for {address}")
+        check("4.3.5" in (inbound(w, "ordinary", PAT, address, PAT) or ""), f"an ordinary user gets the mail for {address}")
     w.ctl("domain", "limit", "a.example", "--max-users", "10")
     w.set("postmaster", BOSS)
     w.send("named", PAT, "postmaster@bare.example")
@@ -158,7 +161,7 @@ def postmasters(w):
 
 
 def postmaster_at_upgrade(t, w):
-    """Finalizing lists the addresses that only an ordinary user served, and rejects their mail from then on."""
+    """Finalizing lists the addresses that only an ordinary user served, and defers their mail from then on."""
     def is_accepted(address):
         with smtplib.SMTP("127.0.0.1", node.port["smtp"], timeout=60) as s:
             s.ehlo()
@@ -189,7 +192,7 @@ def deputies(w):
     w.set("postmaster", "")
     w.ctl("domain", "add", "brand.example")
     w.ctl("alias", "add", "info@brand.example", customer)
-    check("550" in (inbound(w, "customer", PAT, "postmaster@brand.example", PAT) or ""), "another customer gets the mail")
+    check("4.3.5" in (inbound(w, "customer", PAT, "postmaster@brand.example", PAT) or ""), "another customer gets the mail")
     w.ctl("role", "grant", root, "administrator")
     check(readers("operator") == [root], "the cluster's administrator")
     w.ctl("alias", "add", "sales@brand.example", clerk)
