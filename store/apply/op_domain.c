@@ -4,6 +4,7 @@
 #include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/queue.h"
+#include "store/safe_defaults.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -109,6 +110,8 @@ void op_domain_remove(struct store *s, const Merlion__Command *c, Merlion__Resul
         domain_name_drop(s, name);
         scripts_drop(s, (struct script_owner){.kind = SCRIPT_OWNER_DOMAIN, .domain = name});
         attributes_drop(s, owner_domain(name));
+        if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS)
+            batch_setting_put(s, key_domain_setting(&(struct key){}, "dkim.", name), SLICE_LITERAL(""));
         removal_domain_begin(s, name, SLICE_LITERAL(""));
         s->cluster_changed = true;
     }

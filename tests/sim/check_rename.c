@@ -73,6 +73,7 @@ static struct holder {
 
 static int64_t since_ms[NAMES]; /* of a name, while it is local */
 static bool has_relay_sender[NAMES];
+static bool has_lost_keys[NAMES]; /* the domain was removed, and no rename has brought DKIM keys since */
 
 static const char *const names[NAMES] = {"", "r0.test", "r1.test", "r2.test", "sim.test", "sim2.test"};
 
@@ -288,6 +289,7 @@ static bool domain_remove(unsigned d)
         if (is_used(&domains[d].entries[l]))
             return false;
     domains[d] = (struct domain){0};
+    has_lost_keys[d] |= check_format() >= STORE_FORMAT_SAFE_DEFAULTS;
     domain_references_remove(d);
     return true;
 }
@@ -475,6 +477,7 @@ static bool domain_rename(const Merlion__DomainRename *c)
     if (domains[from].has_old_server)
         return false;
     tenure_begin(to);
+    has_lost_keys[to] = false;
     domains[to] = domains[from];
     domains[from] = (struct domain){.primary = from};
     for (unsigned d = 1; d < NAMES; d++)
@@ -648,6 +651,10 @@ void check_rename_same(struct store_view *v)
                "primary domain", names[d]);
         expect(is_spelled(have.catch_all, domains[d].catch_all), v, "catch-all", names[d]);
         expect(store_domain_since_ms(v, name) == (local ? since_ms[d] : 0), v, "start of the tenure", names[d]);
+        char keys[TEXT];
+        snprintf(keys, sizeof keys, "dkim.%s", names[d]);
+        expect(!has_lost_keys[d] || store_setting_get(v, slice_str(keys), &(struct slice){0}) != 0, v, "keys",
+               names[d]);
         if (plan.removal)
             relay_sender_same(v, d);
         if (is_primary(d))

@@ -169,6 +169,7 @@ static void domain_rename(struct client *c)
         op.to = domain_any();
         op.no_alias = sim_chance(500000);
     }
+    op.dkim_keys = (ProtobufCBinaryData){1, (uint8_t *)"k"};
     client_propose(c, &command, NULL);
 }
 
