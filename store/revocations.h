@@ -50,6 +50,13 @@ static inline uint64_t grant_digest_of_share(struct slice member, uint32_t right
 {
     return grant_digest_to("share", member, (uint64_t)rights << 1 | send_as);
 }
+/* In the list of a removed address, for something that sent mail to it or was shared with it: an alias, a user, a domain or a setting. */
+static inline uint64_t grant_digest_of_referrer(struct slice name)
+{
+    return grant_digest_to("referrer", name, 0);
+}
+/* The end of a value of the attribute "totp": the number of its recovery codes, and their hashes. Empty if there are no codes. */
+struct slice recovery_codes_find(struct slice totp);
 /* Takes the next grant off an attribute's value, and returns its digest; 0 at the end. Only the app passwords have several. *entry_r
  * is the part of the value that holds it. */
 uint64_t attribute_grant_next(struct slice name, struct slice value, size_t *offset, struct slice *entry_r);

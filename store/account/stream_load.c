@@ -110,6 +110,12 @@ static struct slice attribute_filter(struct account_load *l, const struct stream
         memcpy(kept + n, entry.p, entry.n);
         n += entry.n;
     }
+    const struct slice codes = recovery_codes_find(slice_make(kept, slice_eq(a->name, SLICE_LITERAL("totp")) ? n : 0));
+    if (codes.n > 0 && load_is_revoked(l, l->account, grant_digest("recovery-codes", codes),
+                                       "the recovery codes, which have been used or replaced", SLICE_LITERAL(""))) {
+        n -= codes.n - 1;
+        kept[n - 1] = 0;
+    }
     return slice_make(kept, n > header ? n : 0);
 }
 

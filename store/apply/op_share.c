@@ -200,6 +200,15 @@ void shares_grants(struct store *s, uint64_t account, struct buf *digests)
         if (m && share_get(s, account, member, &share) && share.rights)
             buf_put_u64(digests, grant_digest_of_share(m->r.address, share.rights, share.send_as));
     }
+    for (uint64_t owner = 0, n = 0;
+         n < REVOCATIONS_MAX / 4 && batch_seek(s, TABLE_SHARED, key_pair(&k, account, owner + 1), &key, &v) &&
+         get_be64(key.p) == account;
+         n++) {
+        owner = get_be64(key.p + 8);
+        const struct account *o = batch_account(s, owner);
+        if (o)
+            buf_put_u64(digests, grant_digest_of_referrer(o->r.address));
+    }
 }
 
 void op_share(struct store *s, const Merlion__Command *c, Merlion__Result *r)

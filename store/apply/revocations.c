@@ -5,6 +5,7 @@
 #include "store/apply/revocation_state.h"
 #include "store/grants.h"
 #include "store/safe_defaults.h"
+#include "store/tables/domain_schema.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -102,6 +103,8 @@ static void attribute_grants(struct slice name, struct slice value, struct buf *
     size_t offset = 0;
     for (uint64_t d; (d = attribute_grant_next(name, value, &offset, &entry));)
         buf_put_u64(digests, d);
+    if (slice_eq(name, SLICE_LITERAL("totp")) && recovery_codes_find(value).n > 0)
+        buf_put_u64(digests, grant_digest("recovery-codes", recovery_codes_find(value)));
 }
 
 void revocation_of_attribute(struct store *s, struct attribute_owner owner, struct slice name, struct slice value)
@@ -130,6 +133,16 @@ void revocation_of_password(struct store *s, const struct account *a, struct sli
     revocation_record(s, owner_account(a->id), old, new);
     if (is_rehash)
         revocation_record(s, owner_account(a->id), old ^ new, 0);
+}
+
+void revocation_of_reference(struct store *s, struct slice address, struct slice referrer)
+{
+    struct key k;
+    uint8_t digest[sizeof(uint64_t)];
+    put_le64(digest, grant_digest_left(grant_digest_of_referrer(referrer)));
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS)
+        list_edit(s, address_at(&k, address, domain_primary(batch_reader(s), address_domain(address))),
+                  slice_make(digest, sizeof digest), SLICE_LITERAL(""));
 }
 
 static void grants_leave(struct store *s, const struct account *a)

@@ -2,6 +2,7 @@
 #include "store/address_places.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
+#include "store/apply/revocation_state.h"
 #include "store/tables/attribute_schema.h"
 #include "store/tables/sieve_schema.h"
 
@@ -29,6 +30,12 @@ static struct site site_of(enum place_storage storage, struct attribute_owner ow
     return site;
 }
 
+static struct slice site_name(struct store *s, const struct site *site)
+{
+    const struct account *a = site->owner.kind == OWNER_ACCOUNT ? batch_account(s, site->owner.account) : NULL;
+    return a ? a->r.address : site->place->name ? slice_str(site->place->name) : site->owner.name;
+}
+
 /* True: the address must go. The state may have been written then, so nothing in the map is valid any more. */
 static bool site_loses(struct store *s, struct site *site, struct slice address)
 {
@@ -43,6 +50,8 @@ static bool site_loses(struct store *s, struct site *site, struct slice address)
     if (work > 0)
         site->dormant = r.address;
     site->work += work;
+    if (site->place->routes_mail)
+        revocation_of_reference(s, removed, site_name(s, site));
     return true;
 }
 

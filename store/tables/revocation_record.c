@@ -79,6 +79,17 @@ uint64_t grant_digest_to(const char *kind, struct slice address, uint64_t detail
     return digest_of(slice_str(kind), slice_make(lower, address.n), detail);
 }
 
+/* The layout is that of node/identity/auth/totp_state.c. */
+struct slice recovery_codes_find(struct slice totp)
+{
+    constexpr size_t COUNTERS_AND_SALT_SIZE = 52;
+    struct reader in = {.in = slice_from(totp, 1)};
+    (void)read_bytes(&in, totp.n);
+    (void)read_bytes(&in, totp.n);
+    (void)read_exact(&in, COUNTERS_AND_SALT_SIZE);
+    return in.failed || in.in.n <= 1 ? SLICE_LITERAL("") : in.in;
+}
+
 /* An app password is known by its hash, and a second factor by the time of its enrollment, because the rest can change. The layouts
  * are those of node/identity/auth/app_password.c and totp_state.c. */
 uint64_t attribute_grant_next(struct slice name, struct slice value, size_t *offset, struct slice *entry_r)
