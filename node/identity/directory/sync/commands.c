@@ -139,8 +139,13 @@ static enum sync_step state_set(const struct step *s, enum account_state state)
     op->locked = op->keep_mail = state != ACCOUNT_ACTIVE;
     op->keep_login = state == ACCOUNT_NO_SENDING;
     op->if_active = s->account.state == ACCOUNT_ACTIVE;
-    if (s->change->phase == SYNC_LOCK && store_view_format(s->view) >= STORE_FORMAT_SAFE_DEFAULTS)
-        op->has_locked = false; /* a stricter lock that comes meanwhile stays */
+    if (store_view_format(s->view) < STORE_FORMAT_SAFE_DEFAULTS)
+        return SYNC_STEP_COMMAND;
+    /* A lock that an administrator adds meanwhile stays. */
+    if (s->change->phase == SYNC_LOCK)
+        op->has_locked = false;
+    else
+        op->if_directory_lock = text(state == ACCOUNT_ACTIVE ? DIRECTORY_LOCK_ACTIVE : DIRECTORY_LOCK_NO_SENDING);
     return SYNC_STEP_COMMAND;
 }
 
