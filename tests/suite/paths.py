@@ -49,7 +49,7 @@ STEPS_OF = {
     "node/identity/access/": "access-* api-roles api-tokens personal-tokens",
     "node/admin/accounts/": "accounts dav-groups dav-sharing leavers rename sender-policy shared stolen-account user-settings",
     "node/admin/audit/": "trace audit lifecycle",
-    "node/admin/bulk/": "accounts api-bulk api-streams restrictions",
+    "node/admin/bulk/": "accounts api-bulk api-streams pruning restrictions",
     "node/admin/cluster/": "joining maintenance operator plain-answers rolling-restart runbook time-zones upgrade warnings",
     "node/admin/directory/": "directory-* oidc",
     "node/admin/domains/": "customers dmarc-reports hosted mail-auth rename",

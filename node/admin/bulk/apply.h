@@ -42,6 +42,7 @@ struct apply_item {
     const char **targets; /* as written: only their own host knows what case means */
     unsigned target_n;
     bool of_user;                 /* an alias from the field "aliases" of its only target */
+    bool lists_aliases;           /* a user with that field */
     bool is_room;                 /* of a user who is removed */
     struct slice networks;        /* a new user's limits, which are set together with the user */
     bool is_blocked;              /* a new user is added without logins */
@@ -90,10 +91,13 @@ struct apply_list {
 void apply_list_add(struct apply_list *l, struct apply_item *item);
 
 struct apply {
-    char *file; /* its name, for messages */
-    bool prune, prune_users;
+    char *file;              /* its name, for messages */
+    bool prune, prune_users; /* the options */
+    /* With either: the file has lines of that kind, and so describes it. With `prune`, domain and user lines describe all kinds. */
+    bool prunes[APPLY_KINDS], prunes_all;
     bool restores_access; /* nothing is withheld */
     size_t withheld;      /* changes that would give access back */
+    size_t ignored;       /* other changes that cannot be made */
     uint64_t users_max;   /* with prune_users: how many may go */
     /* Of `user import` (apply_import.h), while the file is read and planned; otherwise NULL. */
     const struct principal *importer;
@@ -137,6 +141,9 @@ void apply_wrong_coded(struct apply *a, unsigned line, const char *code, const c
  * it. The format names what is withheld. apply_check.c */
 bool apply_withhold(struct apply *a, const char *subject, const char *command, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/* The same for a new reference to an address that has a new owner, if the referrer lost it with the earlier one. apply_check.c */
+bool apply_reference_withhold(struct apply *a, struct store_view *v, const char *referrer, struct slice target,
+                              const char *command);
 /* For a new user's line with the hash of a removed user: withholds what was revoked before the removal. apply_check.c */
 void apply_removed_user_check(struct apply *a, struct store_view *v, struct apply_item *i);
 /* The text's lines into items. Any thread. */
@@ -146,6 +153,8 @@ struct apply_item *apply_find(const struct apply *a, enum apply_kind kind, struc
 /* Known by its name from now on; the caller made sure that there is none yet. */
 void apply_item_add(struct apply *a, struct apply_item *item);
 
+/* Whether the address is a user's once the file is applied. */
+bool apply_user_stays(const struct apply *a, struct store_view *v, struct slice address);
 /* What the items change in the state that v shows, and whether they may. r: for secrets. Any thread. */
 void apply_plan(struct apply *a, struct store_view *v, struct replication *r);
 /* apply_check.c. False: the error is recorded. The first refuses invisible characters in names that are new. The second is

@@ -325,6 +325,7 @@ static bool objection_show(struct field_plan *p, struct store_view *v)
     const char *why = f->objection(v, &account, stored_slice(wanted));
     if (why)
         buf_printf(&p->a->shown, "  user %s: \"%s\" is ignored: %s\n", p->item->name, f->name, why);
+    p->a->ignored += why != NULL;
     return why != NULL;
 }
 
@@ -399,6 +400,7 @@ void apply_attributes_plan(struct apply *a, struct store_view *v)
             json_decref(p.wanted);
             buf_close(&p.edits);
         }
+        a->ignored += skipped;
         if (skipped)
             buf_printf(&a->shown, "  \"%s\" is ignored until mailctl upgrade finalize\n", f->name);
     }

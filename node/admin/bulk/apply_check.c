@@ -7,7 +7,9 @@
 #include "node/identity/auth/policy.h"
 #include "protocol/admin/invisible.h"
 #include "node/identity/auth/password.h"
+#include "store/domains.h"
 #include "store/revocations.h"
+#include "store/subaddress.h"
 
 #include <stdio.h>
 
@@ -79,6 +81,16 @@ bool apply_withhold(struct apply *a, const char *subject, const char *command, c
     buf_printf(&a->shown, "; use mailctl %s\n", command);
     a->withheld++;
     return true;
+}
+
+bool apply_reference_withhold(struct apply *a, struct store_view *v, const char *referrer, struct slice target,
+                              const char *command)
+{
+    uint8_t base[SUBADDRESS_MAX];
+    const struct slice owner = store_address_primary(v, &a->arena, store_address_owner(v, target, base));
+    return owner.n > 0 && store_is_revoked(v, owner, grant_digest_of_referrer(slice_str(referrer))) &&
+           apply_withhold(a, referrer, command, "the address %.*s, which has a new owner", (int)target.n,
+                          (const char *)target.p);
 }
 
 /* A new account cannot get the removed user's second factor, and the file may be older than their limits. */

@@ -68,9 +68,10 @@ static struct slice targets_filter(struct apply *a, struct store_view *v, const 
     for (struct slice rest = wanted; rest.n > 0;) {
         const struct slice target = split_next(&rest, 0);
         if (!admin_targets_have(is, target) &&
-            store_is_revoked(v, slice_str(address), grant_digest_to("forward", target, 0)) &&
-            apply_withhold(a, address, "user forward", "the forward to %.*s, which was removed", (int)target.n,
-                           (const char *)target.p))
+            (store_is_revoked(v, slice_str(address), grant_digest_to("forward", target, 0))
+                 ? apply_withhold(a, address, "user forward", "the forward to %.*s, which was removed", (int)target.n,
+                                  (const char *)target.p)
+                 : apply_reference_withhold(a, v, address, target, "user forward")))
             continue;
         buf_append(&kept, "", buf_len(&kept) > 0);
         buf_append_slice(&kept, target);
@@ -121,7 +122,7 @@ static bool owner_prune(void *arg, const struct store_sieve *s)
     const struct walk *w = arg;
     struct slice address = s->forward ? script_owner_name(w->v, &s->owner) : SLICE_LITERAL("");
 
-    if (address.n > 0 && !apply_is_declared(w->a, WHAT, address))
+    if (address.n > 0 && !apply_is_declared(w->a, WHAT, address) && apply_user_stays(w->a, w->v, address))
         change_add(w->a, (struct apply_change){.subject = arena_str(&w->a->arena, address), .pruned = "forward"}, &none,
                    true);
     return true;

@@ -77,18 +77,32 @@ static bool primary_form(struct planning *p, const char *address, struct slice *
     memcpy(text, full.p, local_n);
     memcpy(text + local_n, primary.p, primary.n);
     *full_r = slice_make(text, local_n + primary.n);
-    return slice_eq(primary, domain) || !p->a->prune || apply_find(p->a, APPLY_DOMAIN, domain);
+    return slice_eq(primary, domain) || !p->a->prunes[APPLY_DOMAIN] || apply_find(p->a, APPLY_DOMAIN, domain);
+}
+
+/* A table of users, or another file without domains, says nothing about shared mailboxes and rooms. */
+bool apply_user_stays(const struct apply *a, struct store_view *v, struct slice address)
+{
+    struct store_account account;
+    const struct apply_item *i = apply_find(a, APPLY_USER, address);
+    if (i)
+        return i->kind == APPLY_USER;
+    return store_account_find(v, address, &account) == 0 &&
+           (!a->prune_users || (!a->prunes[APPLY_DOMAIN] && account_kind_get(v, account.id) == KIND_SHARED));
+}
+
+/* For an alias that the file lacks. The field "aliases" describes only the aliases that lead to its user alone. */
+static bool alias_is_pruned(const struct apply *a, struct slice targets)
+{
+    const struct apply_item *user = apply_find(a, APPLY_USER, targets);
+    return a->prunes[APPLY_ALIAS] || (a->prune && user && user->lists_aliases);
 }
 
 static bool is_there(struct planning *p, struct slice address)
 {
-    struct store_account account;
     struct slice targets;
-    if (apply_find(p->a, APPLY_USER, address))
-        return true;
-    if (store_account_find(p->v, address, &account) == 0)
-        return !p->a->prune_users;
-    return !p->a->prune && store_alias_find(p->v, address, &targets) == 0;
+    return apply_find(p->a, APPLY_USER, address) || apply_user_stays(p->a, p->v, address) ||
+           (store_alias_find(p->v, address, &targets) == 0 && !alias_is_pruned(p->a, targets));
 }
 
 static bool has_catch_all(struct planning *p, struct slice domain)
@@ -122,7 +136,7 @@ static bool is_delivered(struct planning *p, const char *address, bool by_catch_
 /* What stays as it is may be wrong since long, and is no reason to refuse the rest; who is removed may be needed by it. */
 static bool is_checked(const struct planning *p, bool changed)
 {
-    return changed || p->a->prune;
+    return changed || p->a->prune || p->a->prune_users;
 }
 
 static bool is_elsewhere(struct planning *p, const char *address)
@@ -170,7 +184,8 @@ static void domain_plan(struct planning *p, struct apply_item *i)
         return;
     bool known = store_domain_find(p->v, slice_str(i->name), &d) == 0;
     struct slice wanted = slice_str(i->catch_all && strcmp(i->catch_all, "none") != 0 ? i->catch_all : "");
-    bool changed = i->catch_all && !slice_ieq(d.catch_all, wanted);
+    bool changed = i->catch_all && !slice_ieq(d.catch_all, wanted) &&
+                   !apply_reference_withhold(p->a, p->v, i->name, wanted, "domain add --catch-all");
     if (wanted.n && is_checked(p, changed) && !is_delivered(p, i->catch_all, false)) {
         apply_wrong(p->a, i->line, "%s: the catch-all address %s is not a local user or alias", i->name, i->catch_all);
         return;
@@ -271,11 +286,13 @@ static void user_set_plan(struct planning *p, struct apply_item *i, const struct
                    "  user %s: blocked in the file, but exists and is not locked; use mailctl user lock\n", i->name);
     if (i->set_state && account_logs_in((enum account_state)i->state) && admin_directory_has_locked(p->v, is)) {
         buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the directory sync has locked the user\n", i->name);
+        p->a->ignored++;
         i->set_state = false;
     }
     if (i->set_state && account_logs_in((enum account_state)i->state) &&
         account_kind_get(p->v, is->id) == KIND_LEAVER) {
         buf_printf(&p->a->shown, "  user %s: \"state\" is ignored: the user is a leaver\n", i->name);
+        p->a->ignored++;
         i->set_state = false;
     }
     if (i->set_state && account_state_is_stricter(is->state, (enum account_state)i->state) &&
@@ -391,6 +408,19 @@ static bool targets_checked(struct planning *p, const struct apply_item *i)
     return true;
 }
 
+/* Drops the new targets that are withheld. False: those were all, and the alias stays as it is. */
+static bool targets_filter(struct planning *p, struct apply_item *i, struct slice is)
+{
+    const unsigned before = i->target_n;
+    const char **given = i->targets; /* a user's aliases share it, and have one target */
+    i->target_n = 0;
+    for (unsigned t = 0; t < before; t++)
+        if (admin_targets_have(is, slice_str(given[t])) ||
+            !apply_reference_withhold(p->a, p->v, i->name, slice_str(given[t]), "alias add"))
+            given[i->target_n++] = given[t];
+    return i->target_n > 0 || before == 0;
+}
+
 static void alias_plan(struct planning *p, struct apply_item *i)
 {
     struct store_account account;
@@ -402,7 +432,7 @@ static void alias_plan(struct planning *p, struct apply_item *i)
         return;
     }
     bool is_new = store_alias_find(p->v, slice_str(i->name), &is) != 0;
-    if (is_new && wildcard_refuse(p, i))
+    if ((is_new && wildcard_refuse(p, i)) || !targets_filter(p, i, is))
         return;
     unsigned n = targets_differ(p, i, is, false);
     if (i->of_user && is.n && n > 0) {
@@ -435,7 +465,7 @@ static struct apply_item *alias_at(struct planning *p, const char *address)
     struct apply_item *i = apply_find(p->a, APPLY_ALIAS, name);
     if (i)
         return i->kind == APPLY_ALIAS ? i : NULL;
-    if (p->a->prune || store_alias_find(p->v, name, &targets) != 0)
+    if (store_alias_find(p->v, name, &targets) != 0 || alias_is_pruned(p->a, targets))
         return NULL;
     i = arena_alloc(&p->a->arena, sizeof *i);
     *i = (struct apply_item){.kind = APPLY_ALIAS, .name = arena_str(&p->a->arena, name), .state = -1};
@@ -629,7 +659,8 @@ static void setting_plan(struct planning *p, struct apply_item *i)
     mem_wipe(i->value, strlen(i->value));
     i->value = arena_str(&p->a->arena, buf_slice(&value));
     buf_wipe(&value);
-    if (setting_same(p->r, known, is, slice_str(i->value)) || !setting_checked(p, known, i))
+    if (setting_same(p->r, known, is, slice_str(i->value)) || !setting_checked(p, known, i) ||
+        apply_reference_withhold(p->a, p->v, i->name, slice_str(i->value), "settings set"))
         return;
     preview_setting(&p->a->preview, slice_str(i->name), slice_str(i->value));
     change_add(p, APPLY_SETTING_SET, i);
@@ -659,7 +690,7 @@ static void domain_keep(struct planning *p, struct slice domain)
 static bool user_prune(void *arg, const struct store_account *account)
 {
     struct planning *p = arg;
-    if (apply_find(p->a, APPLY_USER, account->address) || !p->a->prune_users) {
+    if (apply_user_stays(p->a, p->v, account->address)) {
         domain_keep(p, address_domain(account->address));
         return true;
     }
@@ -675,8 +706,7 @@ static bool user_prune(void *arg, const struct store_account *account)
 static bool alias_prune(void *arg, struct slice address, struct slice targets)
 {
     struct planning *p = arg;
-    (void)targets;
-    if (apply_find(p->a, APPLY_ALIAS, address)) {
+    if (apply_find(p->a, APPLY_ALIAS, address) || !alias_is_pruned(p->a, targets)) {
         domain_keep(p, address_domain(address));
         return true;
     }
@@ -736,13 +766,24 @@ static void pruned_targets_check(struct planning *p)
     }
 }
 
+/* False: the error is recorded. */
+static bool pruned_kinds_find(struct apply *a)
+{
+    for (size_t n = 0; n < a->items.n; n++)
+        a->prunes[a->items.at[n]->kind] |= !a->items.at[n]->of_user;
+    a->prunes_all = a->prune && a->prunes[APPLY_DOMAIN] && a->prunes[APPLY_USER];
+    for (int kind = 0; kind < APPLY_KINDS; kind++)
+        a->prunes[kind] |= a->prunes_all;
+    if (a->items.n == 0)
+        apply_wrong(a, 0, "the file declares nothing: pruning would remove everything");
+    else if (a->prune_users && !a->prunes[APPLY_USER])
+        apply_wrong(a, 0, "the file has no users, so --prune-users would remove them all; use --prune to keep them");
+    return a->error_n == 0;
+}
+
 static void prune(struct planning *p)
 {
     struct apply *a = p->a;
-    if (p->declared == 0) {
-        apply_wrong(a, 0, "the file declares nothing: pruning would remove everything");
-        return;
-    }
     for (size_t n = 0; n < p->declared; n++)
         if (a->items.at[n]->kind == APPLY_USER || a->items.at[n]->kind == APPLY_ALIAS)
             domain_keep(p, address_domain(slice_str(a->items.at[n]->name)));
@@ -750,10 +791,12 @@ static void prune(struct planning *p)
             domain_keep(p, apply_domain_primary(a, p->v, slice_str(a->items.at[n]->name)));
     store_account_each(p->v, slice_make(NULL, 0), slice_make(NULL, 0), user_prune, p);
     store_alias_each(p->v, slice_make(NULL, 0), alias_prune, p);
-    store_domain_each(p->v, slice_make(NULL, 0), domain_prune, p);
+    if (a->prunes[APPLY_DOMAIN])
+        store_domain_each(p->v, slice_make(NULL, 0), domain_prune, p);
     if (a->error_n == 0 && a->changes[APPLY_DOMAIN_REMOVE].n + a->changes[APPLY_DOMAIN_ALIAS_REMOVE].n > 0)
         pruned_targets_check(p);
-    apply_shares_prune(a, p->v);
+    if (a->prunes[APPLY_SHARE])
+        apply_shares_prune(a, p->v);
     apply_types_prune(a, p->v);
     if (a->changes[APPLY_USER_REMOVE].n > a->users_max)
         apply_wrong(a, 0,
@@ -779,6 +822,9 @@ void apply_plan(struct apply *a, struct store_view *v, struct replication *r)
     static void (*const plans[])(struct planning * p, struct apply_item * i) = {domain_plan, user_plan, alias_plan,
                                                                                 share_plan, setting_plan};
     struct planning p = {.a = a, .v = v, .r = r, .declared = a->items.n};
+    const bool is_pruning = a->prune || a->prune_users;
+    if (is_pruning && !pruned_kinds_find(a))
+        return;
     p.password_length = length_wanted(&p);
     for (int kind = 0; kind < APPLY_KINDS; kind++)
         for (size_t n = 0; n < p.declared; n++)
@@ -790,7 +836,7 @@ void apply_plan(struct apply *a, struct store_view *v, struct replication *r)
     apply_user_limits_check(a, v);
     apply_attributes_plan(a, v);
     apply_types_plan(a, v);
-    if (a->prune)
+    if (is_pruning)
         prune(&p);
     arena_close(&p.scratch);
     a->planned = a->error_n == 0;

@@ -200,7 +200,8 @@ static const char *targets_take(struct apply *a, struct apply_item *i, const jso
 /* user_aliases_add makes the items, once the user's own is known to be valid. */
 static const char *aliases_take(struct apply *a, struct apply_item *i, const json_t *value)
 {
-    (void)a, (void)i;
+    (void)a;
+    i->lists_aliases = true;
     return json_is_array(value) ? NULL : "a list of mail addresses";
 }
 

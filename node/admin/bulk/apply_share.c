@@ -58,6 +58,7 @@ const char *apply_members_take(struct apply *a, struct apply_item *i, const json
 
 struct comparing {
     struct apply *a;
+    struct store_view *v;
     const struct apply_item *i; /* NULL: none declares it */
     struct slice account;
     bool *same, *reduced; /* by member of i */
@@ -92,25 +93,20 @@ static bool member_compare(void *arg, struct slice address, const struct store_s
         c->reduced[n] = !(m->rights & ~s->rights) && m->send_as <= s->send_as;
         return true;
     }
-    change_add(c->a, APPLY_SHARE_END, arena_str(&c->a->arena, address),
-               &(struct apply_member){.address = arena_str(&c->a->arena, s->member)}, 0);
+    /* The shares of a removed user end with the removal. Ending them first would revoke them, and no restore could bring them back. */
+    if (apply_user_stays(c->a, c->v, address) && apply_user_stays(c->a, c->v, s->member))
+        change_add(c->a, APPLY_SHARE_END, arena_str(&c->a->arena, address),
+                   &(struct apply_member){.address = arena_str(&c->a->arena, s->member)}, 0);
     return true;
-}
-
-static bool is_user(const struct apply *a, struct store_view *v, const char *address)
-{
-    struct store_account account;
-    const struct apply_item *i = apply_find(a, APPLY_USER, slice_str(address));
-    return i ? i->kind == APPLY_USER : !a->prune_users && store_account_find(v, slice_str(address), &account) == 0;
 }
 
 void apply_share_plan(struct apply *a, struct store_view *v, struct apply_item *i)
 {
     struct store_account account;
-    struct comparing c = {.a = a, .i = i, .account = slice_str(i->name)};
-    const char *stranger = is_user(a, v, i->name) ? NULL : i->name;
+    struct comparing c = {.a = a, .v = v, .i = i, .account = slice_str(i->name)};
+    const char *stranger = apply_user_stays(a, v, c.account) ? NULL : i->name;
     for (unsigned n = 0; n < i->member_n && !stranger; n++)
-        if (!is_user(a, v, i->members[n].address) || strcmp(i->members[n].address, i->name) == 0)
+        if (!apply_user_stays(a, v, slice_str(i->members[n].address)) || strcmp(i->members[n].address, i->name) == 0)
             stranger = i->members[n].address;
     if (stranger) {
         apply_wrong(a, i->line, "%s: cannot share: %s is not a user, or is listed as its own member", i->name,
@@ -124,6 +120,8 @@ void apply_share_plan(struct apply *a, struct store_view *v, struct apply_item *
     for (unsigned n = 0; n < i->member_n; n++) {
         const struct apply_member *m = &i->members[n];
         const uint64_t digest = grant_digest_of_share(slice_str(m->address), m->rights, m->send_as);
+        if (!c.same[n] && !c.reduced[n] && apply_reference_withhold(a, v, i->name, slice_str(m->address), "share add"))
+            continue;
         if (!c.same[n] && (c.reduced[n] || !store_is_revoked(v, c.account, digest) ||
                            !apply_withhold(a, m->address, "share add", "the share of %s, which was revoked", i->name)))
             change_add(a, APPLY_SHARE_SET, i->name, m, i->line);
@@ -132,14 +130,14 @@ void apply_share_plan(struct apply *a, struct store_view *v, struct apply_item *
 
 static bool share_prune(void *arg, struct slice address, const struct store_sharing *s)
 {
-    struct apply *a = arg;
-    struct comparing c = {.a = a, .account = address};
-    return apply_find(a, APPLY_SHARE, address) ? true : member_compare(&c, address, s);
+    struct comparing *c = arg;
+    c->account = address;
+    return apply_find(c->a, APPLY_SHARE, address) ? true : member_compare(c, address, s);
 }
 
 void apply_shares_prune(struct apply *a, struct store_view *v)
 {
-    store_share_each(v, 0, NULL, share_prune, a);
+    store_share_each(v, 0, NULL, share_prune, &(struct comparing){.a = a, .v = v});
 }
 
 /* ---- the state as such lines ---- */

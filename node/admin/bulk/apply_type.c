@@ -117,14 +117,11 @@ void apply_change_add(struct apply *a, const struct apply_change *change, const 
 const char *apply_line_user(struct apply *a, struct store_view *v, const struct apply_line *line, const char *address)
 {
     char text[ADDRESS_TEXT_MAX];
-    struct store_account account;
     struct slice form;
 
-    if (store_address_form(&a->arena, slice_str(address_to_store(a->view, slice_str(address), text)), &form)) {
-        const struct apply_item *item = apply_find(a, APPLY_USER, form);
-        if (item ? item->kind == APPLY_USER : !a->prune_users && store_account_find(v, form, &account) == 0)
-            return arena_str(&a->arena, form);
-    }
+    if (store_address_form(&a->arena, slice_str(address_to_store(a->view, slice_str(address), text)), &form) &&
+        apply_user_stays(a, v, form))
+        return arena_str(&a->arena, form);
     apply_wrong(a, line->number, "%s: no such user", address);
     return NULL;
 }
@@ -136,10 +133,10 @@ const char *apply_line_domain(struct apply *a, struct store_view *v, const struc
     struct slice form;
 
     if (store_domain_form(&a->arena, slice_str(address_ascii(slice_str(domain), text)), &form) &&
-        (apply_find(a, APPLY_DOMAIN, form) || (!a->prune && store_domain_find(v, form, &found) == 0)))
+        (apply_find(a, APPLY_DOMAIN, form) || (!a->prunes[APPLY_DOMAIN] && store_domain_find(v, form, &found) == 0)))
         return arena_str(&a->arena, form);
     apply_wrong(a, line->number, "%s: %s", domain,
-                a->prune ? "with --prune, the file must declare this domain" : "no such domain");
+                a->prunes[APPLY_DOMAIN] ? "with --prune, the file must declare this domain" : "no such domain");
     return NULL;
 }
 
@@ -189,9 +186,14 @@ void apply_types_plan(struct apply *a, struct store_view *v)
 
 void apply_types_prune(struct apply *a, struct store_view *v)
 {
-    for (size_t t = 0; t < TYPE_N; t++)
-        if (types[t]->prune)
+    const struct apply_line *lines = (const struct apply_line *)buf_slice(&a->lines).p;
+    for (size_t t = 0; t < TYPE_N; t++) {
+        bool is_described = a->prunes_all;
+        for (size_t i = 0; i < buf_len(&a->lines) / sizeof *lines; i++)
+            is_described |= lines[i].type == types[t];
+        if (is_described && types[t]->prune)
             types[t]->prune(a, v);
+    }
 }
 
 /* ---- export ---- */

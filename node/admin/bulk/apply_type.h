@@ -27,7 +27,7 @@ struct apply_type {
     const struct apply_field *fields;
     /* Calls apply_wrong, or apply_change_add for each difference from the state. */
     void (*plan)(struct apply *a, struct store_view *v, const struct apply_line *line);
-    /* With --prune, after all lines are planned. May be NULL. */
+    /* After all lines are planned, if this type is pruned. What a removed user has stays with them. May be NULL. */
     void (*prune)(struct apply *a, struct store_view *v);
     /* Calls apply_line_write for each line of an export. */
     void (*write)(struct apply *a, struct store_view *v);

@@ -172,7 +172,7 @@ static void grants_walk(struct walk *w)
 static void role_prune(struct apply *a, struct slice address, const struct grant *g)
 {
     (void)g;
-    if (!apply_is_declared(a, WHAT, address))
+    if (!apply_is_declared(a, WHAT, address) && apply_user_stays(a, a->preview.view, address))
         change_add(a, (struct apply_change){.subject = arena_str(&a->arena, address), .pruned = "role"}, NULL, true);
 }
 

@@ -456,7 +456,12 @@ static void test_prune(void **state)
     a = planned(&f, "# nothing\n", true, 5);
     expect(&a->errors, "file: the file declares nothing: pruning would remove everything\n");
     apply_free(a);
-    a = planned(&f, "{\"alias\": \"i@x.org\", \"targets\": \"b@y.org\"}", true, 5); /* to somebody who goes */
+    a = planned(&f, "{\"alias\": \"i@x.org\", \"targets\": \"a@x.org\"}", true, 5);
+    expect(&a->errors,
+           "file: the file has no users, so --prune-users would remove them all; use --prune to keep them\n");
+    apply_free(a);
+    a = planned(&f, "{\"alias\": \"i@x.org\", \"targets\": \"b@y.org\"}\n{\"user\": \"a@x.org\"}", true,
+                5); /* to somebody who goes */
     expect(&a->errors, "file:1: i@x.org: the target b@y.org is not an existing user or alias\n");
     apply_free(a);
     a = planned(&f, file, true, 1);
