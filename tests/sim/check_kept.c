@@ -2,6 +2,7 @@
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
+#include "store/safe_defaults.h"
 #include "store/tables/env.h"
 
 enum { FLAG_DELETED = 8 };
@@ -11,6 +12,8 @@ struct kept {
     char name[MODEL_MAILBOX_NAME_MAX];
     struct model_message msg; /* its uid is the one that it had */
     int64_t time_ms;
+    enum kept_reason reason;
+    uint64_t purge;
     bool left;   /* its mailbox was deleted: it is there when upkeep has been through */
     bool may_go; /* its account has a quota, or space was short */
     bool held;   /* deleted under legal hold: it never goes */
@@ -43,37 +46,64 @@ static struct kept *find(uint64_t account, uint64_t modseq, uint32_t uid)
     return NULL;
 }
 
+static bool is_expired(const struct kept *k)
+{
+    return model.time_ms - k->time_ms >= days_ms(KEEP_DAYS);
+}
+
 static bool may_lack(const struct kept *k)
 {
-    return !k->held && (k->may_go || model.time_ms - k->time_ms >= days_ms(KEEP_DAYS));
+    return !k->held && (k->may_go || is_expired(k));
+}
+
+static bool has_reasons(void)
+{
+    return check_format() >= STORE_FORMAT_SAFE_DEFAULTS;
 }
 
 /* ---- commands ---- */
 
-void model_kept_add(const struct run *run, const struct model_mailbox *m, const struct model_message *msg, bool left)
+static struct kept *insert(uint64_t account, uint64_t modseq, const struct model_message *msg, const char *mailbox)
 {
-    bool held = model_account(m->account)->held;
-    if (!plan.keep && !held)
-        return;
     if (n == cap) {
         cap = cap ? 2 * cap : 256;
         all = mem_realloc(all, cap * sizeof *all);
     }
-    uint64_t modseq = run->modseq; /* an EmailSet may expunge the same UID in two mailboxes */
-    for (uint64_t spare = modseq | (ENTRY_COMMANDS_MAX - 1); find(m->account, modseq, msg->uid); spare--)
-        modseq = spare;
     struct kept *k = &all[n++];
     for (; k > all && order(k - 1, modseq, msg->uid) > 0; k--)
         *k = k[-1];
-    *k = (struct kept){.account = m->account,
-                       .mailbox = m->id,
+    *k = (struct kept){.account = account,
                        .modseq = modseq,
                        .msg = *msg,
                        .time_ms = model.time_ms,
-                       .left = left,
-                       .held = held,
-                       .may_go = model_account(m->account)->quota != 0};
-    snprintf(k->name, sizeof k->name, "%s", m->name);
+                       .held = model_account(account)->held,
+                       .may_go = model_account(account)->quota != 0};
+    snprintf(k->name, sizeof k->name, "%s", mailbox);
+    return k;
+}
+
+void model_kept_discard(const struct run *run, uint64_t account, struct model_message msg, enum kept_reason reason)
+{
+    const struct model_account *a = model_account(account);
+    if (!a || !has_reasons() || (!a->held && (!plan.keep || reason >= KEPT_FORWARDED)))
+        return;
+    for (msg.uid = UINT32_MAX - 1; find(account, run->modseq, msg.uid);)
+        msg.uid--;
+    insert(account, run->modseq, &msg, "INBOX")->reason = reason;
+}
+
+void model_kept_add(const struct run *run, const struct model_mailbox *m, const struct model_message *msg, bool left)
+{
+    if (!plan.keep && !model_account(m->account)->held)
+        return;
+    uint64_t modseq = run->modseq; /* an EmailSet may expunge the same UID in two mailboxes */
+    for (uint64_t spare = modseq | (ENTRY_COMMANDS_MAX - 1); find(m->account, modseq, msg->uid); spare--)
+        modseq = spare;
+    struct kept *k = insert(m->account, modseq, msg, m->name);
+    k->mailbox = m->id;
+    k->left = left;
+    k->purge = run->c->op_case == MERLION__COMMAND__OP_EXPUNGE && has_reasons() ? run->c->expunge->purge : 0;
+    k->reason = k->purge ? KEPT_PURGED : KEPT_DELETED;
 }
 
 void model_kept_may_go(uint64_t account)
@@ -89,7 +119,7 @@ static bool hold_exceeded(const struct model_account *a, bool surely)
     uint64_t weight = 0, count = 0;
     for (size_t i = 0; i < n; i++) {
         const struct kept *k = &all[i];
-        if (k->account == a->id && !k->gone && !(surely && (k->left || may_lack(k)))) {
+        if (k->account == a->id && !k->gone && !kept_is_discarded(k->reason) && !(surely && (k->left || may_lack(k)))) {
             weight += k->msg.size + OVERHEAD;
             count++;
         }
@@ -114,6 +144,21 @@ static struct model_mailbox *target_of(const struct run *run, const struct kept 
     return m ? m : model_mailbox_add(run->r->id + (*made)++, k->account, name, 0);
 }
 
+/* Does the command leave it among the deleted mail? */
+static bool stays(const Merlion__Undelete *u, const struct kept *k)
+{
+    return k && has_reasons() && (u->mark || k->purge != u->purge || (k->purge && k->reason != KEPT_PURGED));
+}
+
+static void mark_change(const Merlion__Undelete *u, struct kept *k, int status, uint32_t uid)
+{
+    bool changes = k->purge == (u->mark ? 0 : u->purge);
+    if (status != (changes ? 0 : ERR_DENIED) || uid != 0)
+        sim_fail(&sim_counts.duplicated, "undelete ignores the mark of a purge (%s)", err_name(status));
+    if (changes)
+        k->purge = u->mark ? u->purge : 0;
+}
+
 static uint64_t message_back(const struct run *run, size_t i, unsigned *made)
 {
     const Merlion__Kept *which = run->c->undelete->kept[i];
@@ -125,6 +170,10 @@ static uint64_t message_back(const struct run *run, size_t i, unsigned *made)
         k->gone = true;
     if (status == ERR_NOTFOUND)
         return 0;
+    if (stays(run->c->undelete, k)) {
+        mark_change(run->c->undelete, k, status, run->r->account_uid[i]);
+        return 0;
+    }
     if (status != 0 || !k)
         sim_fail(&sim_counts.duplicated, "a deleted message comes back (%s) that is not kept", err_name(status));
     struct model_message msg = k->msg;
@@ -143,13 +192,18 @@ void model_undelete(const struct run *run)
     struct model_account *a = model_account(u->account);
     uint64_t least = 0, most = 0, came = 0;
     unsigned made = 0;
+    size_t fewest = u->n_kept;
     for (size_t i = 0; i < u->n_kept; i++) {
         const struct kept *k = find(u->account, u->kept[i]->modseq, u->kept[i]->uid);
+        if (stays(u, k)) {
+            fewest--;
+            continue;
+        }
         least += k && !k->left && !may_lack(k) ? k->msg.size : 0;
         most += k ? k->msg.size : 0;
     }
     int status = run->r->status; /* what is gone has no octets, and then the other quota may speak first */
-    if (status && (status == model_quota(a, least, u->n_kept) || status == model_quota(a, most, u->n_kept)))
+    if (status && (status == model_quota(a, least, fewest) || status == model_quota(a, most, u->n_kept)))
         return;
     model_expect(run,
                  u->n_kept > plan.step             ? ERR_TOOBIG
@@ -186,6 +240,7 @@ struct walk {
     const struct store_account *a;
     size_t at; /* in `all`; those of the account before it were seen */
     bool steps_left;
+    bool has_evicted_deleted, has_spared_discarded; /* of what was there at the last look */
     void (*body)(void *arg, const struct body_hash *hash, uint64_t size);
     void *arg;
 };
@@ -195,12 +250,14 @@ static void skip(struct walk *w, size_t to)
 {
     for (; w->at < to; w->at++) {
         struct kept *k = &all[w->at];
+        bool was_there = k->there;
         k->there = k->there && k->account != w->a->id;
         if (k->account != w->a->id || k->gone || (k->left && w->steps_left))
             continue;
         if (!may_lack(k))
             sim_fail(&sim_counts.lost, "host %u: deleted UID %u of %s is gone before its time",
                      sim_host_index(sim_host_now()), k->msg.uid, k->name);
+        w->has_evicted_deleted |= was_there && !kept_is_discarded(k->reason) && !is_expired(k);
         k->gone = true;
     }
 }
@@ -234,11 +291,13 @@ static bool kept_same(void *arg, const struct store_kept *have)
               record_kept_read(value, &r);
     if (!is || r.flags != want->msg.flags || keywords_of(r.keywords) != want->msg.keywords ||
         r.internal_ms != want->msg.internal_ms || r.size != want->msg.size || r.mailbox != want->mailbox ||
-        r.time_ms != want->time_ms || !slice_eq(r.name, slice_str(want->name)))
+        r.time_ms != want->time_ms || have->reason != want->reason || have->purge != want->purge ||
+        !slice_eq(r.name, slice_str(want->name)))
         sim_fail(&sim_counts.diverged, "host %u: deleted UID %u is not what it was", sim_host_index(sim_host_now()),
                  have->uid);
     skip(w, (size_t)(want - all));
     w->at++;
+    w->has_spared_discarded |= want->there && kept_is_discarded(want->reason);
     want->there = true;
     w->body(w->arg, &want->msg.hash, want->msg.size);
     return true;
@@ -254,6 +313,9 @@ void check_kept_same(struct store_view *v, void (*body)(void *arg, const struct 
         struct walk w = {.v = v, .a = &a, .steps_left = store_kept_left(v, &a) != 0, .body = body, .arg = arg};
         store_kept_each(v, &a, &(struct store_kept){0}, false, kept_same, &w);
         skip(&w, n);
+        if (w.has_evicted_deleted && w.has_spared_discarded)
+            sim_fail(&sim_counts.lost, "host %u: deleted mail is evicted before discarded mail",
+                     sim_host_index(sim_host_now()));
     }
 }
 

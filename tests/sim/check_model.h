@@ -77,6 +77,8 @@ void model_format_raise(const struct run *run);
 /* ---- check_kept.c: deleted mail ---- */
 /* left: with its mailbox. */
 void model_kept_add(const struct run *run, const struct model_mailbox *m, const struct model_message *msg, bool left);
+/* The account has accepted the message, and stores no copy. */
+void model_kept_discard(const struct run *run, uint64_t account, struct model_message msg, enum kept_reason reason);
 void model_kept_may_go(uint64_t account); /* what is there so far; 0: of all */
 /* May a client add mail to an account under legal hold? 0 or ERR_QUOTA. */
 int model_hold(const struct run *run, const struct model_account *a);

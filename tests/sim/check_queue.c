@@ -319,6 +319,10 @@ static void leg_outcome(const struct run *run, const Merlion__QueueLegOutcome *o
         l->attempts--;
     else
         replies_take(l, o);
+    if (l->left == 0 && l->account)
+        model_kept_discard(run, l->account,
+                           (struct model_message){.hash = l->hash, .size = l->size, .internal_ms = l->internal_ms},
+                           KEPT_BOUNCED);
     if (l->left > 0)
         leg_wait(l, due_next(o));
     else if (l->undo == SUBMISSION_PENDING)

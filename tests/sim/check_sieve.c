@@ -254,6 +254,13 @@ static void effects_run(const struct run *run, const Merlion__SieveEffects *e, c
     const Merlion__SieveStore as_arrived = MERLION__SIEVE_STORE__INIT;
     if (keep)
         store_run(run, &copies, e->account, e->fallback ? e->fallback : &as_arrived, r->fallback);
+    if (copies.n > 0 || e->refused)
+        return;
+    const Merlion__Deliver *d = run->c->deliver;
+    const Merlion__Body *body = e->fallback && e->fallback->body ? d->sieve_bodies[e->fallback->body - 1] : d->body;
+    struct model_message msg = {.size = body->size, .internal_ms = d->internal_ms};
+    memcpy(msg.hash.b, body->hash.data, BODY_HASH_SIZE);
+    model_kept_discard(run, e->account, msg, e->reason ? (enum kept_reason)e->reason : KEPT_FORWARDED);
 }
 
 /* Sessions give every account of such a delivery effects. */

@@ -471,6 +471,8 @@ static void copy(struct client *c)
         upkeep_of(c, op.staged);
 }
 
+enum { PURGES = 3 }; /* ids, with 0 for none. Only plan.sieve has purges, so that other seeds keep their histories */
+
 static void expunge(struct client *c)
 {
     COMMAND(Expunge, expunge, EXPUNGE);
@@ -484,6 +486,7 @@ static void expunge(struct client *c)
     }
     op.even_undeleted = plan.tidy || (uids.at[0].last != UINT32_MAX && sim_chance(500000));
     op.uids = uids.list;
+    op.purge = plan.sieve ? sim_below(PURGES) : 0;
     op.origin = sim_chance(200000) ? origin_of(c, op.mailbox).uidvalidity : 0;
     do
         op.n_uids = uids.n;
@@ -509,6 +512,8 @@ static void undelete(struct client *c)
         list[i] = &at[i];
     op.kept = list;
     op.mailbox = sim_chance(700000) ? "" : name_any();
+    op.purge = plan.sieve ? sim_below(PURGES) : 0;
+    op.mark = op.purge && sim_chance(400000);
     if (op.n_kept)
         client_propose(c, &command, NULL);
 }

@@ -177,6 +177,8 @@ static void effects_draw(struct client *c, struct effects_draw *e, uint64_t acco
 {
     merlion__sieve_effects__init(&e->effects);
     e->effects.account = account;
+    e->effects.reason = sim_chance(700000) ? (uint32_t)sim_between(KEPT_FILTERED, KEPT_POLICY) : 0;
+    e->effects.refused = sim_chance(100000);
     stores_draw(e);
     if (sim_chance(500000))
         fallback_draw(e);
