@@ -120,7 +120,7 @@ function actionsPart(rule, folders) {
   const flag = field({ name: "flag", label: t("Flag it"), type: "checkbox", value: rule.flag });
   const forward = field({ name: "forward", label: t("Also forward it to"), type: "email", value: rule.forward, placeholder: t("Email address (optional)") });
   const stop = field({ name: "stop", label: t("Skip the later filters"), type: "checkbox", value: rule.stop });
-  const warning = h("p", { class: "notice warning" }, t("Discarded mail never reaches your mailbox, and cannot be restored."));
+  const warning = h("p", { class: "notice warning" }, t("Discarded mail never reaches your mailbox. You can restore it under “Deleted mail” for a limited time."));
   const marks = h("div", { class: "row marks" }, read.element, flag.element);
   const element = h("fieldset", { class: "stack" }, h("legend", {}, t("Then")),
     h("div", { class: "pair" }, place.element, folder.element), newFolder.element, warning, marks, forward.element, stop.element);

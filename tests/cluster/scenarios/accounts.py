@@ -235,21 +235,23 @@ def journal(t, cluster, user, other):
     second.ctl("settings", "set", "journal.to", "all@archive.example")
     message, went_on = taken(second, user)
     check(went_on and not told(), "a journal elsewhere stops mail, or is a problem")
-    wait_for(elsewhere.count, 30, "an archive elsewhere gets nothing")
-    a = elsewhere.arrivals[0]
-    check((a.sender, a.recipients) == ("", ["all@archive.example"]) and message in a.data, f"from <{a.sender}> to {a.recipients}: {a.data[:2000]}")
+    wait_for(lambda: elsewhere.count() == 2, 30, "an archive elsewhere lacks the new report, or the one that has waited")
+    for a in elsewhere.arrivals:
+        check((a.sender, a.recipients) == ("", ["all@archive.example"]), f"from <{a.sender}> to {a.recipients}")
+    check(any(message in a.data for a in elsewhere.arrivals), "no report has the message")
 
     # It refuses them for good: they wait for the day when it does not, and nobody but operators hears of it.
     def late():
         return [p for p in cluster.status()["problems"] if "journal copies are not reaching" in p]
     elsewhere.behaviour.rcpt = "550 5.7.1 not today"
+    wait_for(lambda: not late(), 30, lambda: f"a report that has arrived is still said to wait: {late()}")
     check(taken(second, user)[1], "an archive that refuses copies stops mail")
     wait_for(late, 30, "copies are refused, and nobody says so")
     rows = json.loads(second.ctl("queue", "list", "--json").stdout)["queue"]
     check([(r["state"], r["recipients"]) for r in rows] == [("waiting", ["all@archive.example"])] and "550" in rows[0]["reply"], f"queued: {rows}")
     elsewhere.behaviour.rcpt = None
     second.ctl("queue", "flush")
-    wait_for(lambda: elsewhere.count() == 2 and not late(), 30, lambda: f"a copy that was refused does not come later: {late()}")
+    wait_for(lambda: elsewhere.count() == 3 and not late(), 30, lambda: f"a copy that was refused does not come later: {late()}")
     second.ctl("settings", "set", "journal.to", "")
 
 
