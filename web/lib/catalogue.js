@@ -691,7 +691,7 @@ const ACCOUNT = {
   "Also forward it to": "同时转发给",
   "Email address (optional)": "邮箱地址（可选）",
   "Skip the later filters": "跳过后面的过滤器",
-  "Discarded mail never reaches your mailbox. You can restore it under “Deleted mail” for a limited time.": "被丢弃的邮件不会进入你的邮箱。在一段时间内，你可以在“已删除的邮件”中恢复它。",
+  "Discarded mail never reaches your mailbox. You can restore it under “Deleted mail” for a limited time.": "被丢弃的邮件不会进入你的邮箱。在一段时间内，你可以在“恢复邮件”中找回它。",
   "Then": "那么",
   "Choose a folder, or enter the name of a new one.": "请选择文件夹，或输入新文件夹的名称。",
   "A folder name cannot contain * or %. Use / only between a folder and its subfolder.": "文件夹名称不能包含 * 或 %。/ 只能用于分隔文件夹和子文件夹。",
