@@ -190,6 +190,10 @@ static int message_load(struct account_load *l, const struct stream_message *m)
     uint64_t email_id = store_content_get(l->view, &m->hash, &content) == 0 ? content.email_id : 0;
     load_view_end(l);
     bool is_present = message_index_take(&x->present, email_id, 0) != NULL;
+    if (!is_present && retained_copies_take_purged(&x->retained, email_id)) {
+        l->totals->purged++;
+        is_present = true;
+    }
     int rc = l->target->body_take(l->target, m, is_present);
     l->totals->present += rc == 0 && is_present;
     if (rc || is_present)

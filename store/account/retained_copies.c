@@ -9,7 +9,9 @@ struct scan {
 static bool copy_add(void *arg, const struct store_kept *k)
 {
     struct scan *s = arg;
-    if (k->deleted_ms >= s->since_ms)
+    if (k->purge)
+        message_index_add(s->index, (struct message_entry){.email_id = k->email_id});
+    else if (k->deleted_ms >= s->since_ms && !kept_is_discarded(k->reason))
         message_index_add(
             s->index, (struct message_entry){
                           .email_id = k->email_id, .tag = checksum64(k->mailbox), .modseq = k->modseq, .uid = k->uid});
@@ -40,6 +42,11 @@ int retained_copies_index(struct account_load *l, struct message_index *index)
 const struct message_entry *retained_copies_take(struct message_index *index, const char *mailbox, uint64_t email_id)
 {
     return message_index_take(index, email_id, checksum64(slice_str(mailbox)));
+}
+
+bool retained_copies_take_purged(struct message_index *index, uint64_t email_id)
+{
+    return message_index_take(index, email_id, 0) != NULL;
 }
 
 int retained_copies_undelete(struct account_load *l, char *mailbox, const struct message_entry **copies, unsigned n)

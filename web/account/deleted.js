@@ -29,7 +29,7 @@ async function restore(criteria) {
  */
 function criteriaOf(item) {
   const [since, until] = [0, 1000].map(ms => `${new Date(item.deleted_ms + ms).toISOString().slice(0, 19)}Z`);
-  return { mailbox: item.mailbox, message: item.message_id || undefined, since, until };
+  return { mailbox: item.mailbox, message: item.message_id || undefined, since, until, discarded: item.reason !== "deleted" };
 }
 
 /** @returns {Promise<boolean>} */
@@ -57,7 +57,7 @@ function results(items, query, reload) {
   return stack(table(t("Deleted mail"), [
     { title: t("Subject"), cell: subject },
     { title: t("From"), cell: item => item.from },
-    { title: t("Folder"), cell: item => folderName(item.mailbox) },
+    { title: t("Folder"), cell: item => item.reason === "deleted" ? folderName(item.mailbox) : item.reason === "blocked" ? t("Blocked sender") : t("Discarded by a filter") },
     { title: t("Deleted#when"), kind: "nowrap", cell: item => time(item.deleted_ms) },
     { title: t("Actions"), kind: "actions", cell: item => button(t("Restore"), () => restore(criteriaOf(item)).then(reload), { small: true, label: t("Restore {subject}", { subject: subject(item) }) }) },
   ], found.slice(0, SHOWN_MAX), empty(t("No deleted mail matches your search"))),
@@ -72,7 +72,10 @@ export const deletedScreen = {
     let query = "";
     return page({ title: t("Deleted mail"), description: t("Get back mail that is no longer in your trash. It returns to the folder that it was deleted from.") },
       loaded(async reload => {
-        const [{ mail, matched }, user] = await Promise.all([call("undelete list", { user: me(), only: "mail", limit: FETCHED_MAX }), call("user show", { address: me() })]);
+        // Discarded mail is fetched apart and listed last, so that a flood of it hides nothing.
+        const listed = (/** @type {boolean} */ discarded) => call("undelete list", { user: me(), only: "mail", limit: FETCHED_MAX, discarded });
+        const [deleted, discarded, user] = await Promise.all([listed(false), listed(true), call("user show", { address: me() })]);
+        const mail = [...deleted.mail, ...discarded.mail], matched = deleted.matched + discarded.matched;
         const days = parseInt(user.retention, 10);
         const retention = days ? t("Deleted mail can be restored for {count} day.|Deleted mail can be restored for {count} days.", { count: days }) :
           t("Your organization does not keep deleted mail.");
@@ -84,7 +87,7 @@ export const deletedScreen = {
         return card({ title: t("{count} deleted message|{count} deleted messages", { count: matched }), description: days > 0 && retention,
           actions: button(t("Restore many"), async () => await restoreMany() && reload()) },
           row(search), list,
-          matched > mail.length && h("p", { class: "help" }, t("The search covers the latest {count}. “Restore many” also reaches older ones.", { count: mail.length })));
+          deleted.matched > deleted.shown && h("p", { class: "help" }, t("The search covers the latest {count}. “Restore many” also reaches older ones.", { count: deleted.shown })));
       }));
   },
 };

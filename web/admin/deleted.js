@@ -46,11 +46,12 @@ function deletedMail(criteria) {
     });
     if (total + result.folders.length === 0)
       return empty("No deleted mail matches", "Deleted mail is retained for a limited time. A backup may have older mail.");
-    return card({ title: `${count(total, "deleted message")} of ${criteria.user}`, actions: button("Restore all", restoreAll, { kind: "primary" }) },
+    const [noun, action] = criteria.discarded ? ["discarded message", "Restore discarded mail"] : ["deleted message", "Restore all"];
+    return card({ title: `${count(total, noun)} of ${criteria.user}`, actions: button(action, restoreAll, { kind: "primary" }) },
       result.folders.length > 0 && h("p", {}, `Deleted folders: ${result.folders.slice(0, ROWS_MAX).join(", ")}`),
       "matched" in result ? table("Deleted mail", [
         { title: "Deleted", cell: item => time(item.deleted_ms) },
-        { title: "Folder", cell: item => item.mailbox },
+        { title: criteria.discarded ? "Reason" : "Folder", cell: item => criteria.discarded ? item.reason : item.mailbox },
         { title: "From", cell: item => item.from },
         { title: "Subject", cell: item => item.subject },
         { title: "Size", kind: "number", cell: item => bytes(item.size) },
@@ -72,14 +73,14 @@ export const deletedScreen = {
   needs: "undelete",
   shown: () => canAs("undelete", "helpdesk"),
   render([user]) {
-    const results = stack(user ? deletedMail({ user }) : empty("Choose a user to see their deleted mail"));
+    const results = stack(user ? deletedMail({ user, discarded: false }) : empty("Choose a user to see their deleted mail"));
     return page({ title: "Deleted mail", description: "Restored messages return with their flags and dates, and a folder with its subfolders." },
       card({}, form({
         inline: true,
         fields: [{ name: "user", label: "User", type: "email", required: true, value: user }, { name: "mailbox", label: "Folder", placeholder: "All folders" },
-          periodField("Deleted", "")],
+          periodField("Deleted", ""), { name: "discarded", label: "Discarded by filters", type: "checkbox" }],
         submit: "Show",
-        onSubmit: criteria => fill(results, deletedMail(criteria)),
+        onSubmit: criteria => fill(results, deletedMail({ ...criteria, discarded: Boolean(criteria.discarded) })),
       })),
       results);
   },

@@ -601,6 +601,8 @@ const ACCOUNT = {
   "Subject": "主题",
   "From": "发件人",
   "Folder": "文件夹",
+  "Blocked sender": "已屏蔽的发件人",
+  "Discarded by a filter": "被过滤器丢弃",
   "Restore {subject}": "恢复 {subject}",
   "No deleted mail matches your search": "没有符合搜索条件的已删除邮件",
   "The latest {count} are shown. Search to find others.": "仅显示最近的 {count} 封，其余请通过搜索查找。",

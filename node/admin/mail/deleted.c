@@ -19,6 +19,7 @@
 #include "node/core/runtime/proposal.h"
 #include "node/core/trace/trace.h"
 #include "protocol/admin/result.h"
+#include "node/identity/access/access.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 #include "store/deleted_folders.h"
@@ -44,6 +45,7 @@ struct deleted {
     bool mailbox_known;                 /* there is one of that name, or mail that was in one */
     int64_t since_ms, until_ms;
     uint64_t limit;
+    bool with_deleted, with_discarded, with_purged;
 
     struct message_index target; /* what `to` and its subfolders held at the start, tagged with INTERNALDATE */
     struct store_kept after;     /* looked at last */
@@ -54,7 +56,7 @@ struct deleted {
     struct found found[STORE_STEP];
     char into[DELETED_TARGET_SIZE]; /* where those go, with --to */
     json_t *rows, *by_name;
-    uint64_t matched, came, came_bytes, full, present;
+    uint64_t matched, came, came_bytes, full, present, discarded_left, purged_left;
     int64_t told_ms;
 };
 
@@ -114,6 +116,20 @@ static bool is_wanted(struct deleted *d, struct store_view *v, const struct stor
     return there && matches(d, v, k);
 }
 
+/* Users see nothing that an administrator has kept from them, or that only a legal hold retains. */
+static bool reason_is_selected(struct deleted *d, const struct store_kept *k)
+{
+    if ((k->purge || k->reason >= KEPT_POLICY) && !access_sees_hold(&d->call->principal, d->account))
+        return false;
+    bool is_discarded = kept_is_discarded(k->reason);
+    if (is_discarded ? !d->with_discarded : !d->with_deleted) {
+        d->discarded_left += is_discarded && !k->purge;
+        return false;
+    }
+    d->purged_left += k->purge && !d->with_purged;
+    return !k->purge || d->with_purged;
+}
+
 static json_t *field_text(struct slice summary, enum mime_field field)
 {
     struct buf b = {0};
@@ -125,6 +141,8 @@ static json_t *field_text(struct slice summary, enum mime_field field)
 
 static void row_list(struct deleted *d, struct store_view *v, const struct store_kept *k)
 {
+    static const char *const reasons[KEPT_REASONS] = {"deleted", "purged",    "filter", "blocked",
+                                                      "policy",  "forwarded", "bounced"};
     struct slice summary = {0};
     if (d->matched++ >= d->limit || store_summary(v, k->email_id, &summary) != 0)
         return;
@@ -132,10 +150,11 @@ static void row_list(struct deleted *d, struct store_view *v, const struct store
     struct arena arena = {0};
     summary = mime_summary_guarded(&arena, summary, k->size);
     json_array_append_new(
-        d->rows, json_pack("{s:I, s:o, s:I, s:I, s:o, s:o, s:o}", "deleted_ms", (json_int_t)k->deleted_ms, "mailbox",
-                           admin_text(k->mailbox), "size", (json_int_t)k->size, "received_ms",
-                           (json_int_t)k->internal_ms, "from", field_text(summary, MIME_FROM), "subject",
-                           field_text(summary, MIME_SUBJECT), "message_id", field_text(summary, MIME_MESSAGE_ID)));
+        d->rows, json_pack("{s:I, s:s, s:o, s:I, s:I, s:o, s:o, s:o}", "deleted_ms", (json_int_t)k->deleted_ms,
+                           "reason", reasons[k->purge ? KEPT_PURGED : k->reason], "mailbox", admin_text(k->mailbox),
+                           "size", (json_int_t)k->size, "received_ms", (json_int_t)k->internal_ms, "from",
+                           field_text(summary, MIME_FROM), "subject", field_text(summary, MIME_SUBJECT), "message_id",
+                           field_text(summary, MIME_MESSAGE_ID)));
     arena_close(&arena);
 }
 
@@ -163,7 +182,7 @@ static bool look_at(void *arg, const struct store_kept *k)
     const struct look *l = arg;
     struct deleted *d = l->d;
     char into[DELETED_TARGET_SIZE] = "";
-    const bool wanted = is_wanted(d, l->v, k);
+    const bool wanted = is_wanted(d, l->v, k) && reason_is_selected(d, k);
     if (wanted && d->to && strcmp(deleted_target(d->call, k->mailbox, into), d->into) != 0) {
         if (d->n) /* a command has one target */
             return d->at_end = false;
@@ -204,12 +223,12 @@ static void look(struct compute_job *job)
     d->status = store_account_find(l.v, slice_str(d->address), &a);
     d->left = d->status ? 0 : store_kept_left(l.v, &a);
     d->mailbox_known |= !d->mailbox || store_mailbox_find(l.v, a.id, slice_str(d->mailbox), &m) == 0;
+    d->account = a.id;
     d->looks = 0;
     d->at_end = true;
     if (d->status == 0 && !d->left)
         store_kept_each(l.v, &a, &d->after, d->is_list, look_at, &l);
     store_view_close(&l.v);
-    d->account = a.id;
     job->more = !d->at_end && d->n == 0;
 }
 
@@ -245,6 +264,14 @@ static void finish(struct deleted *d)
     if (d->full)
         admin_incomplete(admin_result(d->call), json_string("Some messages were not restored because their mailbox is "
                                                             "full. Restore them into another one with --to."));
+    if (d->discarded_left && !d->is_list)
+        json_array_append_new(
+            notes, json_sprintf("Discarded messages that were left out: %llu. To restore them, add --discarded.",
+                                (unsigned long long)d->discarded_left));
+    if (d->purged_left && !d->is_list)
+        json_array_append_new(
+            notes, json_sprintf("Purged messages that were left out: %llu. Only undoing the purge restores them.",
+                                (unsigned long long)d->purged_left));
     if (json_array_size(notes))
         json_object_set(data, "notes", notes);
     json_decref(notes);
@@ -454,6 +481,10 @@ static void begin(struct admin_call *c, bool is_list)
     d->message = admin_arg_string(&c->request, "message");
     d->to = admin_mailbox(admin_arg_string(&c->request, "to"));
     d->limit = limit;
+    const bool chooses = admin_arg_given(&c->request, "discarded");
+    d->with_deleted = !admin_arg_bool(&c->request, "discarded");
+    d->with_discarded = chooses ? !d->with_deleted : is_list || d->message;
+    d->with_purged = is_list && !chooses;
     d->rows = json_array();
     d->by_name = json_object();
     d->told_ms = clock_steady_ms();
@@ -478,7 +509,7 @@ static void steps_run(struct admin_call *c)
 static void undelete(struct admin_call *c)
 {
     json_object_set_new(admin_result(c), "folders", json_array());
-    if (deleted_selects_mail(c))
+    if (deleted_selects_mail(c) && !admin_arg_bool(&c->request, "discarded"))
         admin_coroutine_start(c, steps_run);
     else
         begin(c, strcmp(c->request.verb->name, "undelete list") == 0);
@@ -533,7 +564,7 @@ ADMIN_OPERATION(user_hold, 440, user_hold,
     .zones = ZONE_NEED_ONE,
     .summary = "Place a user on legal hold",
     .about = "Until `mailctl user release`, everything that is deleted from the account or moved out of it is "
-             "retained, and the user cannot be removed.\n\n"
+             "retained, and so is mail that a filter discards or forwards without a copy. The user cannot be removed.\n\n"
              "The user notices nothing until the retained mail exceeds twice the quota. Saving and copying then fail "
              "as over quota, while inbound mail is still accepted. `mailctl user show` shows the retained amount.",
     .manual = "runbooks/undelete-and-legal-hold.md",
@@ -577,6 +608,7 @@ ADMIN_OPERATION(user_retention, 460, user_retention,
     .access = {.flags = RULE_SENSITIVE})
 
 #define MAILBOX_SELECTION {"mailbox", ADMIN_STRING, .help = "only this mailbox and its subfolders"}
+#define DISCARDED {"discarded", ADMIN_BOOL, .help = "only mail that a filter or a block discarded, or that a legal hold retained although it never reached a mailbox"}
 #define ITEM_SELECTION \
     {"only", ADMIN_STRING, .choices = "mail calendars contacts", .help = "only `mail`, `calendars` or `contacts`"}, \
     {"uid", ADMIN_STRING, .help = "only the event, task or contact with this UID"}
@@ -589,7 +621,8 @@ ADMIN_OPERATION(undelete, 1580, undelete,
     .summary = "Restore deleted mail, events, tasks and contacts",
     .about = "Each message returns to its original mailbox with its flags and date, and clients see it as new mail. A "
              "deleted mailbox is recreated with its subfolders, also the empty ones, and with their subscriptions.\n\n"
-             "Calendars and contacts return too, unless --mailbox, --message or --to is given. Nobody is invited again. "
+             "Mail that a filter discarded returns only with --discarded or --message. Purged mail returns only when its purge is undone.\n\n"
+             "Calendars and contacts return too, unless --mailbox, --message, --discarded or --to is given. Nobody is invited again. "
              "A room's bookings whose time is taken are named instead, and the exit status is 1.\n\n"
              "Deleted mail is retained for 14 days by default (see the setting `deleted.days`, and `mailctl user "
              "retention`). Backups may have older mail: see `mailctl backup restore`.\n\n"
@@ -606,6 +639,7 @@ ADMIN_OPERATION(undelete, 1580, undelete,
              {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
              {"to", ADMIN_STRING, .help = "restore into this mailbox, with the subfolders of --mailbox below it (default: the original mailbox)"},
              {"dry_run", ADMIN_BOOL, .help = "show what would be restored, and change nothing"},
+             DISCARDED,
              ITEM_SELECTION},
     .rows = "mail",
     .columns = {{"mailbox", "MAILBOX", ADMIN_TEXT},
@@ -614,7 +648,7 @@ ADMIN_OPERATION(undelete, 1580, undelete,
     .destroys = NOTHING,
     .route = {"POST", "/users/{user}/deleted-mail/restore",
               "{mail:[{mailbox, messages:int, size:int}], folders:[string], item_count:int, booking_conflicts:int}"},
-    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox since until message to dry_run only uid"})
+    .access = {.roles = DOMAIN_ADMIN | HELPDESK | USER, BY_USER, .free = "mailbox since until message to dry_run discarded only uid"})
 
 ADMIN_OPERATION(undelete_list, 1590, undelete,
     .name = "undelete list",
@@ -622,7 +656,8 @@ ADMIN_OPERATION(undelete_list, 1590, undelete,
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
     .summary = "List deleted mail, events, tasks and contacts that can be restored",
-    .about = "The most recently deleted message is listed first.",
+    .about = "The most recently deleted message is listed first. REASON is `deleted`, `purged`, or why the message was discarded: `filter` "
+             "(the user's), `blocked`, `policy` (an administrator's script, or a restricted list), and under legal hold `forwarded` or `bounced`.",
     .manual = "runbooks/undelete-and-legal-hold.md",
     .examples =
         "mailctl undelete list ann@example.org\nmailctl undelete list ann@example.org --mailbox INBOX --since 1d\n",
@@ -631,9 +666,11 @@ ADMIN_OPERATION(undelete_list, 1590, undelete,
              SINCE_UNTIL("messages deleted"),
              {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
              {"limit", ADMIN_COUNT, .help = "maximum number of rows (default 100, at most 2000)"},
+             DISCARDED,
              ITEM_SELECTION},
     .rows = "mail",
     .columns = {{"deleted_ms", "DELETED", ADMIN_TIME},
+                {"reason", "REASON", ADMIN_TEXT},
                 {"mailbox", "MAILBOX", ADMIN_TEXT},
                 {"size", "SIZE", ADMIN_BYTES},
                 {"received_ms", "RECEIVED", ADMIN_TIME},
@@ -641,6 +678,6 @@ ADMIN_OPERATION(undelete_list, 1590, undelete,
                 {"subject", "SUBJECT", ADMIN_TEXT}},
     .destroys = NOTHING,
     .route = {"GET", "/users/{user}/deleted-mail",
-              "{mail:[{deleted_ms:int, " MESSAGE_FIELDS "}], shown:int, matched:int, folders:[string], "
+              "{mail:[{deleted_ms:int, reason, " MESSAGE_FIELDS "}], shown:int, matched:int, folders:[string], "
               "items:[{deleted_ms:int, kind, collection, uid, title}], item_count:int}"},
-    .access = {.roles = DOMAIN_ADMIN | USER, BY_USER, .free = "mailbox since until message limit only uid"})
+    .access = {.roles = DOMAIN_ADMIN | USER, BY_USER, .free = "mailbox since until message limit discarded only uid"})

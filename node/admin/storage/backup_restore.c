@@ -96,6 +96,9 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
                            "Re-created users then have to share them again."));
     if (s->conflicts)
         flow_note(f, json_sprintf("Room bookings that were not restored: %lld", (long long)s->conflicts));
+    if (r->loaded.purged)
+        flow_note(f, json_sprintf("Purged messages that were left out: %llu. Only undoing the purge restores them.",
+                                  (unsigned long long)r->loaded.purged));
     if (r->salvaged)
         flow_note(f,
                   json_string("The restore point is damaged. Other copies were used: older versions of objects, other "
