@@ -1,9 +1,12 @@
-/* Attributes in the model (plan.attributes). Names are digits or "app-passwords", and values one letter. */
+/* Attributes in the model (plan.attributes). Names are digits or "app-passwords", and values one letter. Accounts also have
+ * the log of their deleted folders, which must have the latest deletion. */
 #include "tests/sim/check_model.h"
 
 #include "base/err.h"
 #include "store/attributes.h"
+#include "store/deleted_folders.h"
 #include "store/safe_defaults.h"
+#include "store/tables/schema.h"
 
 enum { CLUSTER, DOMAINS, ALIASES = DOMAINS + 2, FIRST_ACCOUNT = ALIASES + 2, OWNERS = FIRST_ACCOUNT + MODEL_ACCOUNTS };
 enum { APP_PASSWORDS = MODEL_ATTRIBUTES, VALUES };
@@ -12,6 +15,8 @@ static const char *const names[FIRST_ACCOUNT] = {"", "a0.test", "a1.test", "a0@s
 static struct owner {
     bool exists;            /* of domains and aliases */
     uint8_t values[VALUES]; /* 0: not set */
+    char deleted[MODEL_MAILBOX_NAME_MAX]; /* the latest folder that the log must have */
+    int64_t deleted_ms;
 } owners[OWNERS];
 
 /* NULL: a domain or alias of another part of the simulation. */
@@ -101,6 +106,17 @@ static void password_set(const struct run *run)
         owners[FIRST_ACCOUNT + (model_account(run->r->id) - model.accounts)].values[APP_PASSWORDS] = 0;
 }
 
+/* An account with a quota may retain too much already. */
+static void folder_deleted(const struct run *run)
+{
+    const struct model_account *a = model_account(run->c->mailbox_delete->account);
+    if (run->r->status || !(a->held || (plan.keep && a->quota == 0)) || check_format() < STORE_FORMAT_SAFE_DEFAULTS)
+        return;
+    struct owner *o = &owners[FIRST_ACCOUNT + (a - model.accounts)];
+    snprintf(o->deleted, sizeof o->deleted, "%s", run->c->mailbox_delete->name);
+    o->deleted_ms = model.time_ms;
+}
+
 void model_attributes_run(const struct run *run)
 {
     const Merlion__Command *c = run->c;
@@ -108,6 +124,8 @@ void model_attributes_run(const struct run *run)
         attributes_set(run);
     else if (c->op_case == MERLION__COMMAND__OP_USER_SET)
         password_set(run);
+    else if (c->op_case == MERLION__COMMAND__OP_MAILBOX_DELETE)
+        folder_deleted(run);
     else if (c->op_case == MERLION__COMMAND__OP_DOMAIN_ADD)
         owner_add(run, c->domain_add->name, c->domain_add->attributes, c->domain_add->n_attributes);
     else if (c->op_case == MERLION__COMMAND__OP_ALIAS_ADD)
@@ -129,15 +147,46 @@ static struct attribute_owner owner_at(unsigned i)
 
 static bool value_note(void *values, struct slice name, struct slice value)
 {
-    ((uint8_t *)values)[index_of(name.p)] = value.p[0];
+    if (!slice_istarts(name, SLICE_LITERAL(DELETED_FOLDER_PREFIX)))
+        ((uint8_t *)values)[index_of(name.p)] = value.p[0];
     return true;
+}
+
+struct folder_log {
+    const struct owner *owner;
+    uint32_t n;
+    bool has_latest;
+};
+
+static bool event_note(void *arg, struct slice, struct slice value)
+{
+    struct folder_log *log = arg;
+    struct reader in = {.in = value};
+    const int64_t time_ms = (int64_t)read_u64(&in);
+    const uint8_t event = read_u8(&in);
+    log->n++;
+    log->has_latest |= time_ms == log->owner->deleted_ms && event != FOLDER_UNSUBSCRIBED &&
+                       slice_eq(slice_from(in.in, 1), slice_str(log->owner->deleted));
+    return true;
+}
+
+/* Returns the number of events. */
+static uint32_t folder_log_check(struct store_view *v, unsigned i)
+{
+    struct folder_log log = {.owner = &owners[i]};
+    store_attribute_each(v, owner_at(i), SLICE_LITERAL(DELETED_FOLDER_PREFIX), SLICE_LITERAL(""), event_note, &log);
+    if (log.n > 0 && check_format() < STORE_FORMAT_SAFE_DEFAULTS)
+        sim_fail(&sim_counts.other, "deleted folders are logged in format %u", check_format());
+    if (owners[i].deleted[0] && !log.has_latest && model.time_ms - owners[i].deleted_ms < days_ms(KEEP_DAYS))
+        sim_fail(&sim_counts.lost, "the deleted folder %.40s is not in the log", owners[i].deleted);
+    return log.n;
 }
 
 void check_attributes_same(struct store_view *v)
 {
     for (unsigned i = 0; i < FIRST_ACCOUNT + model.account_n; i++) {
         uint8_t have[VALUES] = {0};
-        uint32_t count = 0;
+        uint32_t count = folder_log_check(v, i);
         store_attribute_each(v, owner_at(i), SLICE_LITERAL(""), SLICE_LITERAL(""), value_note, have);
         for (unsigned k = 0; k < VALUES; k++)
             count += owners[i].values[k] != 0;

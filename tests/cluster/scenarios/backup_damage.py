@@ -208,16 +208,19 @@ def subfolders(b, place):
     for name in "P", "P/a", "P/a/b", "Pa":
         imap.do(f"CREATE {name}")
         imap.append(name, f"Subject: {name}\r\n\r\n".encode())
+    imap.do("CREATE P/empty")
+    imap.do("SUBSCRIBE P/empty")
     b.ask(*place.run)
-    for name in "P/a/b", "P/a", "P", "Pa":
+    imap.do("UNSUBSCRIBE P/empty")
+    for name in "P/empty", "P/a/b", "P/a", "P", "Pa":
         imap.do(f"DELETE {name}")
-    imap.logout()
     words = ["restore", place.name, "--user", b.bob, "--mailbox", "P"]
-    result = b.ask(*words)
-    check(counts() == {"P": 1} and result["subfolders_left_out"] == 2 and "--subfolders" in result["notes"][0], f"{counts()}: {result}")
-    b.ask(*words, "--subfolders")
-    b.ask(*words, "--subfolders", "--to", "To")
-    check(counts() == {name: 1 for name in ("P", "P/a", "P/a/b", "To", "To/a", "To/a/b")}, f"with --subfolders: {counts()}")
+    b.ask(*words)
+    b.ask(*words, "--to", "To")
+    wanted = {top + name: count for top in ("P", "To") for name, count in (("", 1), ("/a", 1), ("/a/b", 1), ("/empty", 0))}
+    check(counts() == wanted, f"restored: {counts()}")
+    check([line.split()[-1].strip(b'"') for line, _ in imap.do('LSUB "" P*')] == [b"P/empty"], "the subscriptions differ")
+    imap.logout()
 
 
 def damaged_metadata(b, place):

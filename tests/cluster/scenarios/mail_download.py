@@ -5,13 +5,16 @@ import http.client
 import io
 import json
 import os
+import pathlib
 import ssl
 import zipfile
 
 from support.api import Api
 from support.body_corruption import damage, records
-from support.cluster import Failure, check, wait_for
+from support.cluster import PASSWORD, Failure, check, wait_for
+from support.dav import Dav, card, event
 from support.mail import Imap
+from support.mailctl import ask
 
 FOLDERS = {"INBOX": "INBOX", "a/b": "a/b", "a/b.": "a/b%2E", "c:\\\\d": "c%3A%5Cd", "nul.txt": "%6Eul.txt", "&AOk-": "é"}
 
@@ -53,6 +56,55 @@ def complete(node, api, user):
     found = contents(api.call("user download", address=user))
     check(found == wanted, f"the archive has { {name: len(texts) for name, texts in found.items()} }")
     expect_outcome(node, user, "done")
+
+
+def held(node, api, user):
+    """What a legal hold retains is in the download and in `mailctl user export`, apart from the live mail."""
+    def exported(directory):
+        found = {}
+        for path in pathlib.Path(directory).glob("legal-hold/**/*.*"):
+            found.setdefault(str(path.parent.relative_to(directory)), []).append(path.read_bytes())
+        return {name: sorted(texts) for name, texts in found.items()}
+
+    def downloaded(client):
+        return {name: texts for name, texts in contents(client.call("user download", address=user)).items() if "legal-hold" in name}
+    client, dav = Imap(node, user), Dav(node, user)
+    texts = sorted(message("deal", size) for size in (0, 500000, 1000))
+    client.do("CREATE Deals/..x")
+    for text in texts:
+        client.append("Deals/..x", text)
+    client.select("Deals/..x")
+    for _ in range(5):
+        client.do("COPY 1:* Deals/..x")
+    client.append("INBOX", message("live"))
+    client.do("UNSELECT")
+    client.append("Sent", texts[0])
+    client.select("Sent")
+    client.do(r"STORE 1 +FLAGS (\Deleted)")
+    client.do("CLOSE")
+    check(not downloaded(api), "deleted mail is exported without a hold")
+    node.ctl("user", "hold", user)
+    for path, text in (dav.calendar + "s.ics", event("s", summary="Signing")), (dav.contacts + "b.vcf", card("b", "Broker")):
+        dav.put(path, text).ok()
+        dav.delete(path).ok()
+    client.do("DELETE Deals/..x")
+    client.logout()
+    found = downloaded(api)
+    wanted = {"legal-hold/mail/Deals/%2E.x": sorted(texts * 32), "legal-hold/mail/Sent": texts[:1], "legal-hold": found["legal-hold"]}
+    check(found == wanted, f"the archive has { {name: len(texts) for name, texts in found.items()} }")
+    items = b"".join(found["legal-hold"])
+    check(b"SUMMARY:Signing" in items and b"FN:Broker" in items, items)
+    directory = node.data + "-held"
+    for _ in range(2):
+        result = ask(node, "user", "export", user, directory, "--format", "mbox")
+        check((result["messages"], result["held_messages"], result["held_items"]) == (1, 97, 2) and exported(directory) == wanted, result)
+    node.ctl("user", "add", "copy@other.example", "--password-stdin", text=PASSWORD)
+    node.ctl("import", directory, "--user", "copy@other.example")
+    check(ask(node, "user", "show", "copy@other.example")["messages"] == 1, "the import has taken held mail")
+    node.ctl("role", "grant", user, "domain-administrator", "--domain", "other.example", "--yes")
+    own = Api(node)
+    own.login(user, PASSWORD)
+    check(not downloaded(own), "the user's own download reveals the hold")
 
 
 @contextlib.contextmanager
@@ -125,5 +177,6 @@ def run(t):
     check(api.refused("user download", address=eve).status == 403, "another domain's mail is downloaded")
     check(api.refused("user download", address=ann, account=3).status == 422, "a parameter is accepted")
     complete(node, api, ann)
+    held(node, Api.with_token(node, "--role", "administrator"), eve)
     interrupted(node, api, bob)
     lost_body(t, node, api, bob)

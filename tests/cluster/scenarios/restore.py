@@ -208,7 +208,7 @@ def by_source(cluster, folder):
     for client, source in ((api, copy), (api, folder + "/../" + os.path.basename(copy)), (api.on(other), folder)):
         for problem in (client.refused("user restore", user=ann, source=source), client.refused("backup points", source=source)):
             check(problem.status == 404 and "has written no backup" in problem.detail, problem)
-    result = api.call("user restore", user=ann, source=folder, mailbox="Projects", subfolders=True)
+    result = api.call("user restore", user=ann, source=folder, mailbox="Projects")
     check(result["restored"] == 2, result)
     expect(node, ann, {"Projects": 1, "Projects/2026": 1}, "a restore through the API")
 

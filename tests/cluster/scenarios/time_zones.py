@@ -1,8 +1,10 @@
 """The time zones of docs/guide/mailctl.md. Python's zoneinfo says what is right."""
 import datetime
+import json
 import re
 import zoneinfo
 
+from support.api import Api
 from support.cluster import check, wait_for
 from support.mail import Imap, Smtp
 from support.mailctl import ask
@@ -50,11 +52,38 @@ def vacation(node, ann):
     check(period() == ("2036-03-23 23:00", "2036-03-30 22:00"), f"as printed: {period()}")
 
     node.ctl("settings", "set", "time_zone", "Asia/Singapore")
-    result = node.ctl(*days)
-    check(period() == ("2036-03-24", "2036-03-30"), f"the setting has changed the dates: {period()}")
-    check("2036-03-31 08:00 +08:00" in result.stdout and "is in UTC" in result.stderr, f"{result.stdout}{result.stderr}")
-    shown = node.ctl("user", "vacation", ann, "--time-zone", "UTC").stdout
-    check("2036-03-30 UTC" in shown, shown)
+    check(period() == ("2036-03-23 23:00 UTC", "2036-03-30 22:00 UTC"), f"the setting has moved the stored dates: {period()}")
+    shown = node.ctl(*days).stdout
+    check(period() == ("2036-03-23 16:00 UTC", "2036-03-30 16:00 UTC") and "2036-03-30 +08:00" in shown, f"{period()}: {shown}")
+    node.ctl(*days, "--time-zone", "UTC")
+    node.ctl("apply", "-", "--yes", text=node.ctl("export").stdout)
+    check(period() == ("2036-03-24 UTC", "2036-03-30 UTC"), f"with --time-zone UTC, and after export and apply: {period()}")
+
+    api = Api.with_token(node, "--role", "administrator")
+    for zone, start, end, wanted in (
+            ("Europe/Berlin", "2036-03-24", "2036-03-30", ("2036-03-23 23:00 UTC", "2036-03-30 22:00 UTC")),
+            ("Europe/Berlin", "2036-03-30 02:30", "2036-10-26 02:30", ("2036-03-30 01:30 UTC", "2036-10-26 00:30 UTC")),  # skipped, repeated
+            ("America/New_York", "2036-03-09 02:30", "2036-11-02 01:30", ("2036-03-09 07:30 UTC", "2036-11-02 05:30 UTC"))):
+        reply = {"text": "Away.", "from": start, "until": end}
+        lines = json.dumps({"vacation": ann, **reply}) + "\n" + json.dumps({"setting": "time_zone", "value": zone})
+        for way, call in (("apply", lambda: node.ctl("apply", "-", "--yes", text=lines)),
+                          ("the API", lambda: api.call("user vacation", address=ann, **reply)),
+                          ("mailctl", lambda: node.ctl(*days[:5], "--from", start, "--until", end))):
+            node.ctl("user", "vacation", ann, "--off")
+            call()
+            check(period() == wanted, f"{start} to {end} in {zone}, through {way}: {period()}")
+
+
+def selections(node, ann):
+    """An hour ago in the cluster's zone is before the mail that has just arrived, although it is hours from now in UTC."""
+    node.ctl("settings", "set", "time_zone", "Asia/Singapore")
+    then = printed(ask(node, "cluster", "time")["time_ms"] - 3600000, "Asia/Singapore")[:19]
+    api = Api.with_token(node, "--role", "administrator")
+    api.call("mail purge", user=[ann], subject="when", until=then)
+    node.ctl("mail", "purge", "--user", ann, "--subject", "when", "--until", then, "--yes")
+    check("when" in node.ctl("mail", "search", "--user", ann, "--since", then).stdout, "the purge has taken later mail")
+    offline = node.ctl("import", "imap://localhost", "--user", ann, "--new-since", then, "--socket", node.data + "/none", ok=False)
+    check(offline.returncode == 2 and "offset is required" in offline.stderr, offline.stderr)
 
 
 def imap_days(node, ann):
@@ -81,4 +110,5 @@ def run(t):
     ann = cluster.add_users(1)[0]
     tables(cluster.nodes[0], ann)
     vacation(cluster.nodes[0], ann)
+    selections(cluster.nodes[0], ann)
     imap_days(cluster.nodes[0], ann)

@@ -5,7 +5,7 @@ import threading
 from support.cluster import check, wait_for
 from support.contents import mailboxes
 from support.mail import Imap, Pop3
-from support.mailctl import ask, fails
+from support.mailctl import ask
 
 COPIES = 8  # of 500 messages, doubled so often
 
@@ -73,21 +73,36 @@ def letters(t, cluster, user):
 
 def subfolders(node, user):
     c = Imap(node, user)
-    folders = ["Work", "Work/Marina", "Work/Marina/2026", "Workshop", "Plans/Jurong"]
-    for name in folders:
+
+    def listed(command, top):
+        return {line.split()[-1].decode().strip('"') for line, _ in c.do(f'{command} "" {top}*')}
+    full, empty = ["Work", "Work/Marina/2026", "Workshop", "Plans/Jurong"], ["Work/Marina", "Work/Empty", "Work/Quiet", "Plans", "Void"]
+    for name in sorted(full + empty):
         c.do(f"CREATE {name}")
+    for name in full:
         c.append(name, f"Subject: {name}\r\n\r\nText\r\n".encode())
-    for name in *reversed(folders), "Plans":
+    subscribed = {"Work", "Work/Marina", "Work/Empty"}
+    for name in subscribed:
+        c.do(f"SUBSCRIBE {name}")
+    c.do("UNSUBSCRIBE Work/Marina")  # before the deletion, as Roundcube does
+    for name in sorted(full + empty, reverse=True):
         c.do(f"DELETE {name}")
+    for name in "Work", "Work/Empty":  # after it, as JMAP does
+        c.do(f"UNSUBSCRIBE {name}")
+    tree = {name for name in full + empty if name.split("/")[0] == "Work"}
+    for words in ("list", user), (user, "--dry-run"):
+        shown = ask(node, "undelete", *words, "--mailbox", "Work")
+        check(len(shown["mail"]) == 2 and set(shown["folders"]) == tree and not listed("LIST", "Work"), shown)
+    check(ask(node, "undelete", user, "--until", "1h")["folders"] == [], "folders that were deleted later come back")
+    check(count(undelete(node, user, "--mailbox", "Work")) == {"Work": 1, "Work/Marina/2026": 1}, "the subfolders")
+    check((listed("LIST", "Work"), listed("LSUB", "Work")) == (tree, subscribed), f"{listed('LIST', 'Work')}, {listed('LSUB', 'Work')}")
+    check(count(undelete(node, user, "--mailbox", "Plans", "--to", "Found")) == {"Plans/Jurong": 1}, "a folder without mail of its own")
+    check(c.status("Found/Jurong")["MESSAGES"] == 1, "--to has not kept the subfolder")
+    check(ask(node, "undelete", user, "--mailbox", "Void")["folders"] == ["Void"], "an empty folder")
+    c.do("RENAME Void Renamed")
+    rest = ask(node, "undelete", user)
+    check((count(rest["mail"]), rest["folders"]) == ({"Workshop": 1}, ["Workshop"]), f"a folder whose name begins alike: {rest}")
     c.logout()
-    alone = ask(node, "undelete", user, "--mailbox", "Work")
-    check((count(alone["mail"]), alone["subfolders_left_out"]) == ({"Work": 1}, 2) and "--subfolders" in alone["notes"][0], alone)
-    check(len(undelete(node, "list", user, "--mailbox", "Work", "--subfolders")) == 2, "the list of the subfolders")
-    check(count(undelete(node, user, "--mailbox", "Work", "--subfolders")) == {"Work/Marina": 1, "Work/Marina/2026": 1}, "the subfolders")
-    fails(node, "requires --mailbox", "undelete", user, "--subfolders")
-    fails(node, "add --subfolders", "undelete", user, "--mailbox", "Plans")
-    check(count(undelete(node, user, "--mailbox", "Plans", "--subfolders")) == {"Plans/Jurong": 1}, "a folder without mail of its own")
-    check(count(undelete(node, user)) == {"Workshop": 1}, "a folder whose name begins alike")
 
 
 def many(t, cluster, user):
