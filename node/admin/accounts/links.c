@@ -14,6 +14,7 @@
 #include "node/identity/auth/routed_secret.h"
 #include "node/pairing/routes.h"
 #include "protocol/admin/display_name.h"
+#include "protocol/admin/result.h"
 
 enum { HOUR_MS = 3600 * 1000, LIFETIME_MAX_DAYS = 30 };
 static const int64_t lifetime_hours[] = {[LINK_INVITE] = 168, [LINK_RESET] = 24, [LINK_ADMINISTRATOR] = 24};
@@ -52,6 +53,14 @@ static void console_answer_complete(struct admin_call *c)
 }
 
 /* account: NULL for the console link. */
+/* Whether an invitation asks for another name or quota than the user has. */
+static bool differs(struct admin_call *c, struct store_view *v, const struct store_account *a)
+{
+    const struct slice name = slice_trim(slice_str(arg(c, "name")));
+    return (name.n > 0 && !slice_eq(name, attribute_value(v, owner_account(a->id), DISPLAY_NAME_ATTRIBUTE))) ||
+           (admin_arg_given(&c->request, "quota") && admin_arg_size(&c->request, "quota") != a->quota_bytes);
+}
+
 static void link_propose(struct admin_call *c, struct store_view *v, enum link_kind kind,
                          const struct store_account *account, int64_t expires_ms)
 {
@@ -71,9 +80,8 @@ static void link_propose(struct admin_call *c, struct store_view *v, enum link_k
         json_object_set_new(answer, "address", admin_text(account->address));
     else
         c->finish = console_answer_complete;
-    if (kind == LINK_INVITE && c->tries == 0 && (arg(c, "name")[0] || admin_arg_given(&c->request, "quota")))
-        json_array_append_new(json_object_get(answer, "notes"),
-                              json_string("The user already exists: the name and the quota are unchanged."));
+    if (kind == LINK_INVITE && c->tries == 0 && differs(c, v, account))
+        admin_incomplete(answer, json_string("The user already exists: the name and the quota are unchanged."));
     if (kind == LINK_INVITE)
         referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), answer);
     json_object_update_new(admin_result(c), answer);

@@ -15,6 +15,7 @@
 #include "node/admin/sieve/vacation.h"
 #include "node/identity/auth/admission.h"
 #include "node/identity/auth/session_credential.h"
+#include "protocol/admin/result.h"
 #include "store/account_names.h"
 #include "store/secured.h"
 #include "store/submission.h"
@@ -196,8 +197,8 @@ static void warnings_prepare(struct admin_call *c, const struct lifecycle *l, co
     json_t *valid = user_credentials_describe(c, l->view, &l->account);
     int64_t delete_ms = json_get_int(l->record, "delete_ms");
     if (json_get_int(valid, "other_api_tokens"))
-        json_array_append_new(notes, json_string("API tokens that the user has made still work. Ask an administrator "
-                                                 "to revoke them."));
+        admin_incomplete(admin_result(c), json_string("API tokens that the user has made still work. Ask an "
+                                                      "administrator to revoke them."));
     if (delete_ms && json_array_size(json_object_get(l->record, "handed")) && !is_given(c, "export_saved"))
         json_array_append_new(notes,
                               json_string("The colleague must copy what they want to keep before the deletion."));

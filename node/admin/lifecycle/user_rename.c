@@ -18,6 +18,7 @@
 #include "node/core/cluster/setting.h"
 #include "node/identity/directory/address_tenure.h"
 #include "node/identity/directory/old_login.h"
+#include "protocol/admin/result.h"
 #include "store/address.h"
 #include "store/address_places.h"
 #include "store/domain_place.h"
@@ -67,6 +68,10 @@ static void ended_note(struct admin_call *c, const json_t *before, const json_t 
     for (size_t i = 0; remaining && i < json_array_size(before); i++)
         if (!referrers_have(remaining, json_array_get(before, i)))
             json_array_append(ended, json_array_get(before, i));
+    for (size_t i = 0; i < json_array_size(ended); i++)
+        if (is_kind(json_array_get(ended, i), "forward"))
+            admin_incomplete(c->answer, json_sprintf("The forward of %s did not follow: set it again.",
+                                                     json_get_text(json_array_get(ended, i), "name")));
     json_t *notes = referrers_notes(ended, "did not follow, and no longer refers to the user");
     json_array_extend(json_object_get(c->answer, "notes"), notes);
     json_decref(notes);
@@ -294,7 +299,7 @@ static bool rename_prepare(struct admin_call *c, struct old_login *login)
     address_tenure_restart(admin_arena(c), set, account.id, replication_trusted_ms(c->host->services->replication));
     if (leaves)
         admin_directory_user_detach(admin_arena(c), set, account.id);
-    return admin_commit_step(c, &command, NULL);
+    return c->request.preview || admin_commit_step(c, &command, NULL);
 }
 
 static json_t *referrers_of_old(const struct admin_call *c)

@@ -36,7 +36,7 @@ static bool ids_propose(struct admin_call *c, const struct grant *g, admin_handl
         if (g->domains[i].id == 0)
             domain_id_propose(arena, set, slice_str(g->domains[i].name), id | 1);
     }
-    bool missing = set->n_changes > 0;
+    bool missing = set->n_changes > 0 && !c->request.preview;
     if (missing && c->tries++ > 0)
         admin_fail(c, ERR_CONFLICT, "try again", "a domain was changed at the same time, or has too many attributes");
     else if (missing)
