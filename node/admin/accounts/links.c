@@ -15,6 +15,7 @@
 #include "node/pairing/routes.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/result.h"
+#include "store/attribute_value.h"
 
 enum { HOUR_MS = 3600 * 1000, LIFETIME_MAX_DAYS = 30 };
 static const int64_t lifetime_hours[] = {[LINK_INVITE] = 168, [LINK_RESET] = 24, [LINK_ADMINISTRATOR] = 24};
