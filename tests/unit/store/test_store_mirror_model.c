@@ -1,8 +1,10 @@
 /* Moves a domain there and back while it changes at random, and compares what its users see. MIRROR_SEEDS: the number of runs. */
 #include "store/global_id.h"
 #include "store/hidden.h"
+#include "store/safe_defaults.h"
 #include "tests/unit/store/support_email.h"
 #include "tests/unit/store/support_mirror.h"
+#include "tests/unit/store/support_sieve.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -194,6 +196,7 @@ static bool kept_draw(void *arg, const struct store_kept *k)
     struct picture *p = arg;
     buf_printf(&p->text, " kept %" PRIu64 " %u %" PRId64 " %x %.*s", k->modseq, k->uid, k->deleted_ms, k->flags,
                (int)k->mailbox.n, k->mailbox.p);
+    buf_printf(&p->text, " reason %d purge %" PRIu64, k->reason, k->purge);
     summary_draw(p, k->email_id);
     return true;
 }
@@ -293,8 +296,46 @@ static void there_and_back(void **state)
     }
 }
 
+/* Also a mark that is set after the entry has been copied. */
+static void reasons_and_marks_move(void **)
+{
+    struct mx x;
+    struct fx_sieve discarded;
+    Merlion__Kept which = MERLION__KEPT__INIT;
+    Merlion__Undelete mark = MERLION__UNDELETE__INIT;
+    COMMAND(c, undelete, UNDELETE, mark);
+    mx_open(&x, 0);
+    fx_format(x.from, STORE_FORMAT_SAFE_DEFAULTS);
+    fx_format(x.to, STORE_FORMAT_SAFE_DEFAULTS);
+    mark.account = fx_user(x.from, users[0], 0);
+    uint64_t inbox = fx_mailbox(x.from, mark.account, "INBOX");
+    fx_append(x.from, inbox, 1, 2, 0, NULL);
+    fx_expunge(x.from, inbox, "1:2", true);
+    which.modseq = x.from->result->modseq;
+    which.uid = 2;
+    fx_sieve_begin(&discarded, 5);
+    fx_sieve_effects(&discarded, &discarded.deliver, mark.account)->reason = KEPT_BLOCKED;
+    assert_int_equal(fx_sieve_end(x.from, &discarded), 0);
+    mx_begin(&x);
+    mx_sync(&x);
+    mark.kept = (Merlion__Kept *[]){&which};
+    mark.n_kept = 1;
+    mark.purge = 77;
+    mark.mark = true;
+    assert_int_equal(fx_run(x.from, &c), 0);
+    struct picture before = picture_of(x.from);
+    mx_switch(&x);
+    struct picture after = picture_of(x.from);
+    pictures_compare(buf_slice(&before.text), buf_slice(&after.text));
+    const char *drawn = (const char *)buf_slice(&after.text).p;
+    assert_true(strstr(drawn, "reason 0 purge 77") && strstr(drawn, "reason 3 purge 0"));
+    buf_close(&before.text);
+    buf_close(&after.text);
+    mx_close(&x);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(there_and_back)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(there_and_back), cmocka_unit_test(reasons_and_marks_move)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
