@@ -13,8 +13,8 @@ enum { APP_PASSWORDS = MODEL_ATTRIBUTES, VALUES };
 static const char *const names[FIRST_ACCOUNT] = {"", "a0.test", "a1.test", "a0@sim.test", "a1@sim.test"};
 
 static struct owner {
-    bool exists;            /* of domains and aliases */
-    uint8_t values[VALUES]; /* 0: not set */
+    bool exists;                          /* of domains and aliases */
+    uint8_t values[VALUES];               /* 0: not set */
     char deleted[MODEL_MAILBOX_NAME_MAX]; /* the latest folder that the log must have */
     int64_t deleted_ms;
 } owners[OWNERS];

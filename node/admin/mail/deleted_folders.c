@@ -80,8 +80,9 @@ static int folder_restore(struct admin_call *c, uint64_t account, const json_t *
     command.subscribe = &subscribe;
     if (rc == 0 && json_get_bool(deletion, "subscribed"))
         rc = admin_try(c, &command, outcome_r);
-    attributes_command_add(admin_arena(c), attributes_command(admin_arena(c), &command), owner_account(account),
-                           json_get_slice(deletion, "attribute"), SLICE_LITERAL(""));
+    struct slice record = json_get_slice(deletion, "attribute");
+    attributes_command_add(admin_arena(c), attributes_command(admin_arena(c), &command), owner_account(account), record,
+                           SLICE_LITERAL(""));
     return rc ? rc : admin_try(c, &command, outcome_r);
 }
 
