@@ -306,7 +306,7 @@ static void handler_run(struct admin_call *c)
 
 static void preview_run(struct admin_call *c)
 {
-    if (strcmp(c->request.verb->preview, "drain") == 0) /* it looks for the node itself */
+    if (strcmp(c->request.verb->preview, "drain") == 0) /* only the node in question could refuse it */
         admin_preview_of(c->request.verb)(c);
     else if (admin_dates_localize(c))
         admin_dry_run(c, handler_run);

@@ -9,17 +9,22 @@ struct dry_run {
     struct admin_call *preview;
 };
 
+void preview_refusal_set(struct admin_call *c, const char *text, const char *hint)
+{
+    json_t *refusal = admin_text(slice_str(text));
+    json_object_set_new(admin_result(c), "refusal", refusal);
+    if (text)
+        admin_incomplete(admin_result(c), json_sprintf("This would be refused: %s%s%s", json_string_value(refusal),
+                                                       hint ? "; " : "", hint ? hint : ""));
+}
+
 static void dry_run_failed(struct admin_client *client, int code, const char *text, const char *hint)
 {
     struct dry_run *d = container_of(client, struct dry_run, client);
     struct admin_call *c = d->preview;
-    json_t *refusal = admin_text(slice_str(code == ERR_CANCELED ? "" : text));
     admin_client_close(client);
     mem_free(d);
-    json_object_set_new(admin_result(c), "refusal", refusal);
-    if (code != ERR_CANCELED)
-        admin_incomplete(admin_result(c), json_sprintf("This would be refused: %s%s%s", json_string_value(refusal),
-                                                       hint ? "; " : "", hint ? hint : ""));
+    preview_refusal_set(c, code == ERR_CANCELED ? nullptr : text, hint);
     if (admin_needs_member(c))
         admin_continue(c, admin_preview_of(c->request.verb));
 }

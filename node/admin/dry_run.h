@@ -9,6 +9,8 @@
 
 /* Runs `handler` on a copy of the call, puts any refusal into admin_result, and then runs the preview. */
 void admin_dry_run(struct admin_call *c, admin_handler *handler);
+/* Puts that refusal into admin_result. text: NULL if there is none. */
+void preview_refusal_set(struct admin_call *c, const char *text, const char *hint);
 /* The handler of an operation with a preview must call this before it changes anything by other means than those above.
  * True: this is a dry run, and the call has ended. */
 [[nodiscard]] bool admin_dry_run_ends(struct admin_call *c);

@@ -1,6 +1,7 @@
 /* The preview of `node drain`: it locks all users out if no other node serves clients. The other risks arise only when the
  * node is then stopped, so they are no effects, and cause no question. */
 #include "node/admin/common/preview.h"
+#include "node/admin/dry_run.h"
 #include "node/admin/preview/stop_verdict.h"
 
 enum { STATUS_WAIT_MS = 1000 };
@@ -23,6 +24,9 @@ static void status_got(struct task *t)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s", name);
         return;
     }
+    const struct member_status *m = stop_member_find(&c->status, name);
+    preview_refusal_set(c, m && !m->self && !m->reachable ? "the node does not answer" : nullptr,
+                        "see: mailctl status");
     bool *is_last = mem_alloc(sizeof *is_last);
     *is_last = is_known && risks.is_last_server;
     preview_start(c, outage_count, is_last);

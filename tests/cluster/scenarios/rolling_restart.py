@@ -216,7 +216,7 @@ def needed_voter(cluster, gone):
     check(f"{gone.name} does not answer" in ask(node, "cluster restart", REFUSED)["error"], "a run starts without a node")
     wait_for(lambda: node.ctl("node", "ok-to-stop", gone.name, ok=False).returncode == 0, 30, "the node that is down is needed")
     check("no such node" in ask(node, "node drain nowhere --preview", NOT_FOUND)["error"], "the preview for an unknown node")
-    ask(node, f"node drain {gone.name} --preview", 0)
+    check("does not answer" in ask(node, f"node drain {gone.name} --preview", FAILED)["refusal"], "the preview for a node that is down")
     for command, status in ("ok-to-stop", FAILED), ("drain --preview", 0), ("drain", 0):
         answer = ask(node, f"node {command} {other.name}", status)
         risk = answer["risks"][0]
