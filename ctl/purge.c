@@ -53,7 +53,7 @@ int purge_confirm(struct options *o, struct err_detail *e)
         return rc;
     if (answer.kind == ADMIN_ERROR)
         rc = err_set(e, answer.code, "%s%s%s", answer.text, answer.hint ? "; " : "", answer.hint ? answer.hint : "");
-    else if (json_get_int(answer.data, "messages") == 0)
+    else if (json_get_int(answer.data, "messages") + json_get_int(answer.data, "already_deleted") == 0)
         json_object_set_new(o->args, "dry_run", json_true());
     else
         rc = question_ask(o, answer.data, e);

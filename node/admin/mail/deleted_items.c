@@ -8,6 +8,7 @@
 #include "node/core/runtime/frame.h"
 #include "node/groupware/calendar/booking.h"
 #include "node/groupware/scheduling/scheduling.h"
+#include "node/groupware/scheduling/withdrawal.h"
 #include "protocol/ical/tree.h"
 #include "store/dav_kept.h"
 #include "store/dav_restore.h"
@@ -59,6 +60,9 @@ bool deleted_selects_items(const struct admin_call *c)
 static bool is_selected(const struct walk *w, const struct dav_kept *k)
 {
     const char *uid = admin_arg_string(&w->call->request, "uid");
+    /* An event that was reported as phishing returns only if it is named. */
+    if (k->item.flags & (uid || w->is_list ? DAV_ITEM_PURGED : DAV_ITEM_WITHDRAWN))
+        return false;
     return k->deleted_ms < w->until_ms && !k->is_replaced && (!uid || slice_eq(k->item.uid, slice_str(uid))) &&
            only_allows(w->call, k->from.kind == DAV_KIND_ADDRESSBOOK ? "contacts" : "calendars");
 }

@@ -3,6 +3,7 @@
 #include "base/crash.h"
 #include "node/groupware/scheduling/withdrawal.h"
 #include "node/transport/delivery/imip/imip.h"
+#include "protocol/admin/result.h"
 
 bool invitation_is(struct slice summary)
 {
@@ -42,6 +43,7 @@ int invitations_apply(struct invitations *v, const struct mail_hit *h)
     json_t *from = mail_from_address(h->summary);
     struct withdrawal w = {.account = h->account.id,
                            .is_undo = v->is_undo,
+                           .is_purge = v->is_purge,
                            .calendar = imip_part_decode(&arena, &part, buf_slice(&v->part)),
                            .from = slice_str(json_string_value(from)),
                            .verdict = verdict_of_summary(h->summary),
@@ -50,7 +52,8 @@ int invitations_apply(struct invitations *v, const struct mail_hit *h)
     v->events += w.has_changed;
     json_decref(from);
     arena_close(&arena);
-    return rc;
+    v->unreadable += rc == ERR_NOSPACE; /* a purge is a way to make room, so it must go on */
+    return rc == ERR_NOSPACE ? 0 : rc;
 }
 
 void invitations_close(struct invitations *v)
@@ -59,30 +62,18 @@ void invitations_close(struct invitations *v)
     buf_close(&v->part);
 }
 
-bool invitations_available(struct admin_call *c)
+void invitations_report(const struct invitations *v, const char *outcome, json_t *data)
 {
-    if (admin_format(c) >= STORE_FORMAT_WITHDRAWAL)
-        return true;
-    admin_fail(c, ERR_VERSION, "omit --events, or upgrade all nodes and run: mailctl upgrade finalize",
-               "nothing was changed: --events needs a finalized upgrade to data format %d", STORE_FORMAT_WITHDRAWAL);
-    return false;
-}
-
-void invitations_report(const struct invitations *v, const struct admin_call *c, const char *outcome, json_t *data)
-{
-    const unsigned long long messages = v->messages - v->unreadable, events = v->events, unreadable = v->unreadable;
-    const char *fate =
-        admin_arg_bool(&c->request, "events")       ? "are removed from the calendars, without an answer to the sender"
-        : admin_format(c) < STORE_FORMAT_WITHDRAWAL ? "stay in the calendars, because the upgrade is not finalized"
-                                                    : "stay in the calendars unless the purge has --events";
+    const unsigned long long events = v->events, unreadable = v->unreadable;
     json_object_set_new(data, "events", json_integer((json_int_t)events));
     json_object_set_new(data, "unreadable_invitations", json_integer((json_int_t)unreadable));
-    if (v->messages > unreadable)
-        admin_note(data, json_sprintf("Invitations and other calendar mail: %llu. Their events %s.", messages, fate));
     if (events)
         admin_note(data, json_sprintf("Calendar events %s: %llu.", outcome, events));
     if (unreadable)
-        admin_note(data, json_sprintf("Error: invitations that were %s WITHOUT THEIR EVENTS, because no reachable node "
-                                      "has their body, or they are blocked after a crash: %llu.",
-                                      outcome, unreadable));
+        admin_incomplete(data,
+                         json_sprintf("Invitations that were %s WITHOUT THEIR EVENTS, because no reachable node has "
+                                      "their body, they are blocked after a crash, or the cluster is full: %llu. %s.",
+                                      outcome, unreadable,
+                                      v->is_undo ? "When mailctl status is clean, purge them and undo that purge"
+                                                 : "When mailctl status is clean, undo the purge and repeat it"));
 }

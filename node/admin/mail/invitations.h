@@ -4,13 +4,14 @@
 
 #include "node/admin/mail/mail_tools.h"
 
-/* The caller sets the first two members of a zeroed struct. */
+/* The caller sets the first three members of a zeroed struct. */
 struct invitations {
     struct services *services;
-    bool is_undo;
-    uint64_t messages;   /* with a calendar part; the caller counts them */
-    uint64_t events;     /* that were removed or restored */
-    uint64_t unreadable; /* messages whose body no reachable node has, or that are blocked after a crash */
+    bool is_undo, is_purge; /* as in struct withdrawal */
+    uint64_t messages;      /* with a calendar part; the caller counts them */
+    uint64_t events;        /* that were removed or restored */
+    uint64_t
+        unreadable; /* messages whose body no reachable node has, that are blocked after a crash, or that met a full store */
     struct body_range range;
     struct body_hash hash;
     struct buf part; /* of that body, as far as it is read */
@@ -25,9 +26,7 @@ static inline bool invitations_are_waiting(const struct invitations *v)
     return v->range.state == BODY_RANGE_WANTED;
 }
 void invitations_close(struct invitations *v);
-/* Main loop. Whether the active format allows --events. False: the call has failed. */
-bool invitations_available(struct admin_call *c);
-/* Main loop. Adds the counts and their notes to the call's result. outcome: "purged" or "restored". */
-void invitations_report(const struct invitations *v, const struct admin_call *c, const char *outcome, json_t *data);
+/* Adds the counts and their notes to a result. outcome: "purged" or "restored". */
+void invitations_report(const struct invitations *v, const char *outcome, json_t *data);
 
 #endif

@@ -4,20 +4,27 @@
  *        ▲                                  │
  *        └── while few messages wait ◄──────┘
  *
- * With --events, the calendars change before the mail does, so a repeated command still finds what is left to do.
- * Nothing is stored about a purge. What is done no longer matches, so running the command again resumes it. Its undo command
- * names the range of log indexes in which it ran: the MODSEQ of each retained message tells the index that deleted it. */
+ * The calendars change before the mail does. What is done no longer matches, so running the command again resumes it.
+ *
+ * A purge marks the retained mail with its id: what it removes, and matching mail that was deleted before. Only its undo restores the
+ * first and unmarks the second. Before format 8 there are no marks, and the undo command repeats the criteria and names the range of
+ * log indexes in which the purge ran: the MODSEQ of each retained message tells the index that deleted it. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/admin/common/commands.h"
 #include "node/admin/dry_run.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/moment.h"
 #include "node/admin/mail/invitations.h"
 #include "node/admin/mail/mail_tools.h"
+#include "node/admin/mail/purge_list.h"
 #include "node/admin/refusal.h"
 #include "node/core/runtime/proposal.h"
 #include "node/core/trace/trace.h"
+#include "node/groupware/scheduling/withdrawal.h"
+#include "protocol/admin/result.h"
 #include "store/modseq.h"
+#include "store/safe_defaults.h"
 
 enum {
     IN_FLIGHT_MAX = STORE_STEP, /* messages in unanswered commands, above which the scan waits */
@@ -52,12 +59,19 @@ struct purge {
     unsigned in_flight;
     int64_t reported_ms;
 
+    uint64_t id;    /* of this purge, or the one that is undone; 0: it has no marks */
+    json_t *record; /* in the list of purges (purge_list.h); NULL: none yet, or it needs no further change */
+    struct proposal recording;
+    uint64_t longest_account; /* of the hits, the one that retains them longest */
+    int longest_days;
+
     uint64_t first_index, last_index; /* of its commands, with the offset of store/modseq.h; last_index 0: none yet */
     uint64_t first_entry, last_entry; /* the same without the offset */
     bool is_uncertain;                /* a command timed out, and may still be applied */
     struct mail_position previous;    /* hit */
     uint64_t retained_weight;         /* of that hit's account, with its hits so far */
     uint64_t matched, bytes, mailboxes, users, changed;
+    uint64_t already_deleted; /* hits that the purge has not taken out of a mailbox */
     struct user_group held, unretained, over_bound, full;
 };
 
@@ -106,6 +120,7 @@ static void expunge_propose(struct change *c, uint32_t first_uid)
     op.mailbox = c->at[0].mailbox;
     op.uids = list;
     op.even_undeleted = true;
+    op.purge = c->purge->id;
     command_propose(c, &command);
 }
 
@@ -122,6 +137,8 @@ static void undelete_propose(struct change *c)
     op.account = c->at[0].account;
     op.kept = list;
     op.n_kept = c->n;
+    op.purge = c->purge->id;
+    op.mark = c->purge->kind == PURGE_MATCHING;
     command_propose(c, &command);
 }
 
@@ -134,7 +151,7 @@ static void change_begin(struct purge *p, const struct mail_hit *hits, unsigned 
     for (unsigned i = 0; i < n; i++)
         c->at[i] = hits[i].at;
     p->in_flight += n;
-    if (p->kind == PURGE_UNDO)
+    if (c->at[0].modseq)
         undelete_propose(c);
     else
         expunge_propose(c, 0);
@@ -170,7 +187,7 @@ static void result_count(struct change *c, const Merlion__Result *r)
     for (size_t i = 0; i < c->n && i < r->n_account_status && i < r->n_account_uid && i < r->n_account_mailbox; i++) {
         if (r->account_status[i] == ERR_TOOBIG)
             group_add(&c->purge->full, c->at[0].account, slice_str(c->address));
-        if (r->account_status[i])
+        if (r->account_status[i] || r->account_uid[i] == 0) /* 0: only its mark has changed */
             continue;
         uid_set_add(&before, c->at[i].uid, c->at[i].uid);
         uid_set_add(&after, r->account_uid[i], r->account_uid[i]);
@@ -216,6 +233,82 @@ static void change_done(struct proposal *proposal, int status, const Merlion__Re
     purge_continue(p);
 }
 
+/* ---- the list of purges ---- */
+
+static void criteria_write(const struct purge *p, struct buf *out)
+{
+    const json_t *users = json_object_get(p->call->request.args, "user");
+    mail_query_write(&p->scan.query, out);
+    shell_option_write("--domain", p->scan.domain, out);
+    for (size_t i = 0; i < json_array_size(users); i++)
+        shell_option_write("--user", json_string_value(json_array_get(users, i)), out);
+}
+
+/* What `undelete matching --purge` takes. */
+static json_t *id_json(const struct purge *p)
+{
+    unsigned long long id = p->id, first = p->first_index, last = p->last_index;
+    return id                ? json_sprintf("%llu", id)
+           : p->is_uncertain ? json_sprintf("%llu-", first)
+                             : json_sprintf("%llu-%llu", first, last);
+}
+
+static void record_done(struct proposal *proposal, int status, const Merlion__Result *)
+{
+    struct purge *p = container_of(proposal, struct purge, recording);
+    if (status)
+        purge_stop(p, status, NULL);
+    p->in_flight--;
+    purge_continue(p);
+}
+
+static void record_propose(struct purge *p, const json_t *record)
+{
+    const struct admin_host *host = p->call->host;
+    Merlion__Command command;
+    purge_record_command(p->call, p->id, record, &command);
+    p->in_flight++;
+    proposal_send(&p->recording, host->services->replication, &host->loop->queue, &command,
+                  clock_steady_ms() + COMMIT_WAIT_MS, record_done);
+}
+
+/* Before the first change of mail, so that a purge whose node dies is listed too. */
+static void record_begin(struct purge *p)
+{
+    struct buf criteria = {0};
+    criteria_write(p, &criteria);
+    p->record = purge_record_new(p->call, slice_trim(buf_slice(&criteria)));
+    json_object_set_new(p->record, "purge", id_json(p));
+    record_propose(p, p->record);
+    buf_close(&criteria);
+}
+
+/* An undo with criteria, or by a principal that manages fewer users than the purge's, may have left some of it. */
+static bool is_wholly_undone(const struct purge *p)
+{
+    const struct admin_call *c = p->call;
+    bool is_narrowed = mail_query_has_criterion(&p->scan.query) || p->scan.query.mailbox || p->scan.domain ||
+                       admin_arg_given(&c->request, "user") || admin_arg_given(&c->request, "deleted_since");
+    bool reaches_all =
+        c->principal.role == ROLE_ADMINISTRATOR || strcmp(c->principal.name, json_get_text(p->record, "who")) == 0;
+    bool has_restored_all = p->changed && p->changed == json_get_u64(p->record, "messages");
+    return (has_restored_all || (!is_narrowed && reaches_all)) && p->status == 0 && p->full.count == 0;
+}
+
+static void record_end(struct purge *p)
+{
+    if (p->kind == PURGE_MATCHING) {
+        json_object_update_new(p->record, json_pack("{s:I, s:I, s:I, s:I}", "messages", (json_int_t)p->changed, "users",
+                                                    (json_int_t)p->users, "events", (json_int_t)p->invitations.events,
+                                                    "account", (json_int_t)p->longest_account));
+        record_propose(p, p->longest_days || p->already_deleted ? p->record : NULL);
+    } else if (is_wholly_undone(p)) {
+        record_propose(p, NULL);
+    }
+    json_decref(p->record);
+    p->record = NULL;
+}
+
 /* ---- the scan ---- */
 
 static void step_run(struct compute_job *job)
@@ -239,9 +332,18 @@ static void step_run(struct compute_job *job)
 static void hit_count(struct purge *p, const struct mail_hit *h)
 {
     const struct store_account *a = &h->account;
+    if ((a->held ? INT_MAX : a->keep_days) > p->longest_days) {
+        p->longest_days = a->held ? INT_MAX : a->keep_days;
+        p->longest_account = a->id;
+    }
+    if (p->kind == PURGE_UNDO ? p->id && h->retained.reason != KEPT_PURGED : h->at.modseq != 0) {
+        p->already_deleted++;
+        return;
+    }
     if (a->id != p->previous.account) {
         p->users++;
-        p->retained_weight = a->kept_bytes + a->kept_messages * RETAINED_OVERHEAD;
+        p->retained_weight =
+            a->kept_bytes - a->discarded_bytes + (a->kept_messages - a->discarded_messages) * RETAINED_OVERHEAD;
     }
     p->mailboxes += h->at.mailbox != p->previous.mailbox;
     p->previous = h->at;
@@ -256,14 +358,23 @@ static void hit_count(struct purge *p, const struct mail_hit *h)
         group_add(&p->over_bound, a->id, a->address);
 }
 
+static bool continues_change(const struct mail_position *last, const struct mail_position *next)
+{
+    return next->account == last->account && next->mailbox == last->mailbox && !next->modseq == !last->modseq &&
+           next->uid > last->uid;
+}
+
 static void hits_change(struct purge *p)
 {
     const struct mail_hit *hit = p->scan.hit;
+    if (p->kind == PURGE_MATCHING && p->id && p->scan.hit_n && !p->record)
+        record_begin(p);
     for (unsigned first = 0, end = 1; first < p->scan.hit_n; first = end++) {
         while (end < p->scan.hit_n && end - first < COMMAND_MESSAGES_MAX &&
-               hit[end].at.mailbox == hit[first].at.mailbox && hit[end].at.uid > hit[end - 1].at.uid)
+               continues_change(&hit[end - 1].at, &hit[end].at))
             end++;
-        change_begin(p, hit + first, end - first);
+        if (p->id || p->kind == PURGE_UNDO || !hit[first].at.modseq)
+            change_begin(p, hit + first, end - first);
     }
 }
 
@@ -282,24 +393,37 @@ static void step_done(struct task *t)
 
 /* ---- the result ---- */
 
-/* The log positions of the purge, as `undelete matching` takes them. */
-static json_t *range_json(const struct purge *p)
+static bool has_changed(const struct purge *p)
 {
-    unsigned long long first = p->first_index, last = p->last_index;
-    return p->is_uncertain ? json_sprintf("%llu-", first) : json_sprintf("%llu-%llu", first, last);
+    return p->changed || (p->id && p->already_deleted && !p->dry_run);
 }
 
 static void undo_write(const struct purge *p, struct buf *out)
 {
-    json_t *range = range_json(p);
-    const json_t *users = json_object_get(p->call->request.args, "user");
-    buf_printf(out, "mailctl undelete matching --purge %s", json_string_value(range));
-    json_decref(range);
-    for (size_t i = 0; i < json_array_size(users); i++)
-        shell_option_write("--user", json_string_value(json_array_get(users, i)), out);
-    shell_option_write("--domain", p->scan.domain, out);
-    mail_query_write(&p->scan.query, out);
-    buf_append_str(out, p->with_events ? " --events" : "");
+    json_t *id = id_json(p);
+    buf_printf(out, "mailctl undelete matching --purge %s", json_string_value(id));
+    json_decref(id);
+    if (!p->id)
+        criteria_write(p, out);
+}
+
+static void events_report(const struct purge *p, json_t *data)
+{
+    const unsigned long long invitations = p->invitations.messages, deleted = p->already_deleted;
+    json_object_set_new(data, "already_deleted", json_integer((json_int_t)deleted));
+    if (deleted)
+        admin_note(data, json_sprintf("Matching messages that are already deleted: %llu. %s", deleted,
+                                      p->id ? "They stay retained, but only an undo of the purge lets them be restored."
+                                            : "They stay retained."));
+    if (invitations && !p->with_events && mail_query_names_content(&p->scan.query))
+        admin_incomplete(data, json_sprintf("Invitations and other calendar mail: %llu. Their events stay in the "
+                                            "calendars, because the upgrade is not finalized.",
+                                            invitations));
+    else if (invitations > p->invitations.unreadable)
+        admin_note(data, json_sprintf("Invitations and other calendar mail: %llu. Their events %s.",
+                                      invitations - p->invitations.unreadable,
+                                      p->with_events ? "are removed from the calendars, without an answer to the sender"
+                                                     : "stay in the calendars, because the purge selects only by age"));
 }
 
 static void group_write(const struct user_group *g, struct buf *out)
@@ -333,10 +457,11 @@ static void purge_report(const struct purge *p, json_t *data)
     group_report(data, "over_retention_limit", &p->over_bound,
                  "Warning: the purge MAY BE FINAL for these users. Their deleted mail exceeds their quota with it, so "
                  "the oldest is removed permanently, which may include this mail: ");
+    events_report(p, data);
     undo_write(p, &undo);
-    json_object_set_new(data, "purge", p->changed ? range_json(p) : json_null());
-    json_object_set_new(data, "undo", p->changed ? admin_text(buf_slice(&undo)) : json_null());
-    if (p->changed && p->unretained.count < p->users)
+    json_object_set_new(data, "purge", has_changed(p) ? id_json(p) : json_null());
+    json_object_set_new(data, "undo", has_changed(p) ? admin_text(buf_slice(&undo)) : json_null());
+    if (has_changed(p) && (p->unretained.count < p->users || p->already_deleted))
         admin_note(data, json_sprintf("To undo: %s", json_string_value(json_object_get(data, "undo"))));
     buf_close(&undo);
 }
@@ -347,21 +472,19 @@ static void succeed(const struct purge *p)
     json_t *data = json_pack("{s:I, s:I, s:I, s:I, s:I, s:b, s:o}", "messages", (json_int_t)p->matched, "size",
                              (json_int_t)p->bytes, "mailboxes", (json_int_t)p->mailboxes, "users", (json_int_t)p->users,
                              outcomes[p->kind], (json_int_t)p->changed, "dry_run", p->dry_run, "notes", notes);
-    mail_scan_notes(&p->scan, notes);
+    mail_scan_gaps_report(&p->scan, data);
     if (p->scan.arrived)
         json_array_append_new(notes, json_string("Mail that was deleted before its domain moved here was skipped. If "
                                                  "the purge included such a domain, name it with --domain."));
-    if (p->matched == 0)
-        admin_note(data,
-                   json_string(p->scan.retained ? "No matching deleted mail is retained." : "No message matches."));
-    if (p->dry_run && p->kind == PURGE_MATCHING && p->scan.query.text && !p->scan.query.is_broad)
-        json_array_append_new(
-            notes, json_string("To match link targets and other spellings too, as mail search does, add --broad."));
+    if (p->matched + p->already_deleted == 0)
+        admin_note(data, json_string(
+                             p->kind == PURGE_UNDO
+                                 ? "No matching deleted mail is retained. For purged mail, see mailctl mail purge list."
+                                 : "No message matches."));
     if (!p->dry_run && p->kind == PURGE_MATCHING && p->changed < p->matched)
-        json_array_append_new(notes, json_string("Some messages were moved or deleted during the purge. Run it again "
-                                                 "to find those that were moved."));
+        admin_incomplete(data, json_string("Some messages were moved or deleted during the purge. Run it again."));
     if (p->kind != PURGE_EXPIRED)
-        invitations_report(&p->invitations, p->call, outcomes[p->kind], data);
+        invitations_report(&p->invitations, outcomes[p->kind], data);
     if (p->kind == PURGE_MATCHING)
         purge_report(p, data);
     admin_ok(p->call, data);
@@ -371,7 +494,7 @@ static void fail(const struct purge *p)
 {
     struct buf hint = {0};
     buf_append_str(&hint, "run the command again to resume");
-    if (p->kind == PURGE_MATCHING && (p->changed || p->is_uncertain)) {
+    if (p->kind == PURGE_MATCHING && (has_changed(p) || p->is_uncertain)) {
         buf_append_str(&hint, ". To undo this run: ");
         undo_write(p, &hint);
     }
@@ -389,6 +512,7 @@ static void purge_free(struct purge *p)
     json_decref(p->unretained.named);
     json_decref(p->over_bound.named);
     json_decref(p->full.named);
+    json_decref(p->record);
     mem_free(p);
 }
 
@@ -401,12 +525,12 @@ static void purge_end(struct purge *p)
                             (int)buf_len(&users), (const char *)buf_slice(&users).p);
         buf_close(&users);
     }
-    json_t *range = range_json(p);
+    json_t *id = id_json(p);
     if (p->changed)
         log_event(LOG_INFO, "matching mail changed", LOG_S("verb", p->call->request.verb->name),
                   LOG_U("messages", p->changed), LOG_U("first_index", p->first_entry),
-                  LOG_U("last_index", p->last_entry), LOG_S("purge", json_string_value(range)));
-    json_decref(range);
+                  LOG_U("last_index", p->last_entry), LOG_S("purge", json_string_value(id)));
+    json_decref(id);
     if (p->status)
         fail(p);
     else
@@ -428,7 +552,10 @@ static void purge_continue(struct purge *p)
         p->is_scanning = true;
         mail_scan_submit(&p->scan, &p->job);
     } else if (p->in_flight == 0) {
-        purge_end(p);
+        if (p->record && p->call->client)
+            record_end(p);
+        if (p->in_flight == 0)
+            purge_end(p);
     }
 }
 
@@ -445,11 +572,16 @@ static bool purge_range_parse(struct slice text, struct retained_range *r)
 }
 
 /* Mail that is deleted from now on is left alone, or a client that deletes it again would keep the scan going. */
-static bool range_take(struct purge *p)
+static bool range_take(struct purge *p, struct store_view *v)
 {
     struct admin_call *c = p->call;
     const char *id = admin_arg_string(&c->request, "purge");
-    p->scan.range = (struct retained_range){.last_index = p->first_index - 1, .since_ms = INT64_MIN};
+    p->scan.range.last_index = p->first_index - 1;
+    if (id && slice_u64(slice_str(id), INT64_MAX, &p->id) == 0 && p->id) {
+        p->scan.purge = p->id;
+        p->record = p->dry_run ? NULL : purge_record_get(v, p->id);
+        return admin_time(c, "deleted_since", &p->scan.range.since_ms);
+    }
     /* The MODSEQs of one domain are unambiguous, wherever it has been. */
     p->scan.range.only_deleted_here =
         id && !admin_arg_given(&c->request, "domain") && !admin_arg_given(&c->request, "user");
@@ -458,8 +590,7 @@ static bool range_take(struct purge *p)
         return false;
     }
     if (id && !purge_range_parse(slice_str(id), &p->scan.range)) {
-        admin_fail(c, ERR_INVALID, "copy the command from the output of mailctl mail purge",
-                   "--purge: %s is not a range such as 1200-1260", id);
+        admin_fail(c, ERR_INVALID, "see: mailctl mail purge list", "--purge: %s is not the ID of a purge", id);
         return false;
     }
     return admin_time(c, "deleted_since", &p->scan.range.since_ms);
@@ -467,12 +598,27 @@ static bool range_take(struct purge *p)
 
 static bool criterion_check(struct purge *p)
 {
-    if (mail_query_has_criterion(&p->scan.query))
+    if (p->scan.purge || mail_query_has_criterion(&p->scan.query))
         return true;
     admin_fail(p->call, ERR_INVALID,
                "specify at least one of --from, --message-id, --subject, --text, --since, --until",
                "no criterion is given, so all mail would match");
     return false;
+}
+
+/* A purge by age alone is housekeeping: it leaves the calendars and the deleted mail alone. */
+static void reach_set(struct purge *p, struct store_view *v)
+{
+    bool is_by_content = p->kind == PURGE_MATCHING && mail_query_names_content(&p->scan.query);
+    if (p->kind == PURGE_MATCHING && store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS)
+        p->id = purge_id_new(p->call);
+    else if (p->kind == PURGE_MATCHING)
+        p->scan.range.last_index = p->first_index - 1; /* no mark tells its own deletions */
+    p->scan.source = p->kind == PURGE_UNDO ? MAIL_RESTORABLE : is_by_content ? MAIL_ALSO_DELETED : MAIL_IN_MAILBOXES;
+    p->with_events = store_view_format(v) >= STORE_FORMAT_WITHDRAWAL &&
+                     (is_by_content || admin_arg_given(&p->call->request, "purge"));
+    p->invitations =
+        (struct invitations){.services = p->scan.services, .is_undo = p->kind == PURGE_UNDO, .is_purge = p->id != 0};
 }
 
 static void begin(struct admin_call *c, enum purge_kind kind)
@@ -485,23 +631,21 @@ static void begin(struct admin_call *c, enum purge_kind kind)
     p->first_index = store_modseq_at(v, p->first_entry) / ENTRY_COMMANDS_MAX;
     p->call = c;
     p->kind = kind;
-    p->scan.retained = kind == PURGE_UNDO;
     p->scan.expiry_ms = kind == PURGE_EXPIRED ? replication_trusted_ms(c->host->services->replication) : 0;
     p->dry_run = admin_arg_bool(&c->request, "dry_run");
-    p->with_events = kind != PURGE_EXPIRED && admin_arg_bool(&c->request, "events");
-    p->invitations = (struct invitations){.services = c->host->services, .is_undo = kind == PURGE_UNDO};
     p->reported_ms = clock_steady_ms();
     p->held.named = json_array();
     p->unretained.named = json_array();
     p->over_bound.named = json_array();
     p->full.named = json_array();
     p->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
-    if (mail_scan_from_call(c, &p->scan) && (kind == PURGE_EXPIRED || criterion_check(p)) &&
-        (kind != PURGE_UNDO || range_take(p)) && (!p->with_events || invitations_available(c)) &&
-        !admin_dry_run_ends(c))
-        purge_continue(p);
-    else
+    if (!mail_scan_from_call(c, &p->scan) || (kind == PURGE_UNDO && !range_take(p, v)) ||
+        (kind != PURGE_EXPIRED && !criterion_check(p))) {
         purge_free(p);
+        return;
+    }
+    reach_set(p, v);
+    purge_continue(p);
 }
 
 static void mail_purge(struct admin_call *c)
@@ -526,7 +670,6 @@ static void expire_run(struct admin_call *c)
     {"messages", "MATCHING MESSAGES", ADMIN_NUMBER}, {"size", "SIZE", ADMIN_BYTES}, \
         {"users", "USERS", ADMIN_NUMBER}
 #define MATCHED_FIELDS "messages:int, size:int, mailboxes:int, users:int, dry_run:bool"
-#define BROAD {"broad", ADMIN_BOOL, .help = "match all that `mailctl mail search` finds: also link targets, and other punctuation and digit grouping (implied by --all-links)"}
 #define USER_GROUP_RESULT "{count:int, users:[string]}"
 
 ADMIN_OPERATION(mail_purge, 1530, mail_purge,
@@ -534,31 +677,30 @@ ADMIN_OPERATION(mail_purge, 1530, mail_purge,
     .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
     .summary = "Remove matching messages from all or some accounts",
-    .about = "Takes the criteria of `mailctl mail search`, and needs at least one besides --user, --domain and "
-             "--mailbox. Without --broad, text must be written exactly as given, apart from case and accents, and link targets are "
-             "not searched. It shows how many messages match and asks for confirmation, unless --yes is given.\n\n"
-             "Purged mail is retained like other deleted mail, and the output has the `mailctl undelete matching` "
-             "command that restores it. The output warns about users for whom the purge is final, and names those on "
-             "legal hold, whose mail stays recoverable.\n\n"
+    .about = "Removes from the mailboxes what `mailctl mail search` finds with the same criteria. It needs at least one besides --user, "
+             "--domain and --mailbox. It shows how many messages match and asks for confirmation, unless --yes is given.\n\n"
+             "The events of matching invitations leave the calendars, also for users who have already deleted the message. The "
+             "sender gets no answer. A purge that selects only by age leaves the calendars alone.\n\n"
+             "Purged mail is retained like other deleted mail, but only the `mailctl undelete matching` command in the output "
+             "restores it; see also `mailctl mail purge list`. The output warns about users for whom the purge is final, and names "
+             "those on legal hold, whose mail stays recoverable.\n\n"
              "If the command is interrupted, run it again on any node.",
     .manual = "guide/find-and-export-mail.md",
     .examples = "mailctl mail purge --from billing@example.net --subject 'Your invoice' --preview\n"
-                "mailctl mail purge --text payroll-update.example --broad --events --since 2d\n"
+                "mailctl mail purge --text payroll-update.example --since 2d\n"
                 "mailctl mail purge --message-id '<20261218.4711@example.net>' --yes\n",
-    .args = {MAIL_CRITERIA, BROAD, ALL_LINKS,
-             {"events", ADMIN_BOOL, .help = "also remove the events of matching invitations from the calendars, without answering the sender; fails before the upgrade is finalized, or if an invitation cannot be read"},
+    .args = {MAIL_CRITERIA, ALL_LINKS,
              {"dry_run", ADMIN_BOOL, .help = "show the count and the warnings, and change nothing"}},
     .columns = {MAIL_TOTALS, {"mailboxes", "MAILBOXES", ADMIN_NUMBER}, {"purged", "PURGED", ADMIN_NUMBER}},
     .destroys = "the matching messages and their events",
     .undo = "undelete matching",
     .confirm = "Purge the matching messages?",
     .unasked = "dry_run",
-    .fails_if = "unreadable_invitations",
     .route = {"POST", "/mail/purge",
-              "{" MATCHED_FIELDS ", purged:int, events:int, unreadable_invitations:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
+              "{" MATCHED_FIELDS ", purged:int, already_deleted:int, events:int, unreadable_invitations:int, held:" USER_GROUP_RESULT ", unretained:" USER_GROUP_RESULT ", over_retention_limit:" USER_GROUP_RESULT ", "
               "waiting_copies:int, purge:string|null, undo:string|null}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED | RULE_SENSITIVE, BY_USER_OR_DOMAIN,
-               .free = MAIL_CRITERIA_NAMES " broad all_links events dry_run"})
+               .free = MAIL_CRITERIA_NAMES " all_links dry_run"})
 
 ADMIN_OPERATION(expire_run, 1570, expire_run,
     .name = "expire run",
@@ -583,25 +725,21 @@ ADMIN_OPERATION(undelete_matching, 1600, undelete_matching,
     .name = "undelete matching",
     .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
-    .summary = "Restore matching deleted mail of many users, such as a purge",
-    .about = "`mailctl mail purge` prints this command with the right options. If that output is lost, repeat the "
-             "purge's criteria with --deleted-since. That also restores matching mail that users deleted themselves "
-             "in that time.\n\n"
+    .summary = "Undo a purge, or restore matching deleted mail of many users",
+    .about = "--purge restores the mail and the events that a purge has removed, but not what users had deleted themselves. Criteria "
+             "limit it to a part of the purge. --deleted-since needs a criterion, and leaves out purged and discarded mail.\n\n"
              "Messages return as with `mailctl undelete`. Users who are over quota are named, and the others are "
              "restored. An interrupted or repeated run resumes where it stopped.",
     .manual = "guide/find-and-export-mail.md",
-    .examples = "mailctl undelete matching --purge 1200-1260 --from billing@example.net\n"
+    .examples = "mailctl undelete matching --purge 460671234567890\n"
                 "mailctl undelete matching --deleted-since 2h --subject 'Your invoice' --preview\n",
-    .args = {{"purge", ADMIN_STRING, .help = "only mail deleted during this purge, as printed by `mailctl mail purge`"},
+    .args = {{"purge", ADMIN_STRING, .help = "undo the purge with this ID, from its output or from `mailctl mail purge list`"},
              {"deleted_since", ADMIN_STRING, .time = true, .help = "only mail deleted since this time, in the format of --since"},
              MAIL_CRITERIA,
-             BROAD,
              ALL_LINKS,
-             {"events", ADMIN_BOOL, .help = "also restore the events that the purge removed with these messages"},
              {"dry_run", ADMIN_BOOL, .help = "show how much would be restored, and change nothing"}},
     .columns = {MAIL_TOTALS, {"restored", "RESTORED", ADMIN_NUMBER}},
-    .fails_if = "unreadable_invitations",
     .destroys = NOTHING,
     .route = {"POST", "/mail/undelete", "{" MATCHED_FIELDS ", restored:int, events:int, unreadable_invitations:int}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
-               .free = MAIL_CRITERIA_NAMES " broad all_links events purge deleted_since dry_run"})
+               .free = MAIL_CRITERIA_NAMES " all_links purge deleted_since dry_run"})

@@ -6,13 +6,12 @@
 
 #include <time.h>
 
-static int term_prepare(const struct mail_query *q, struct mail_term *t, const char *option, const char *text,
-                        struct err_detail *e)
+static int term_prepare(struct mail_term *t, const char *option, const char *text, struct err_detail *e)
 {
     if (!text)
         return 0;
     t->keys = text_keys_new();
-    text_keys_add_as(t->keys, slice_str(text), q->is_broad ? TEXT_TYPED : TEXT_EXACT);
+    text_keys_add_as(t->keys, slice_str(text), TEXT_TYPED);
     text_keys_ready(t->keys);
     text_match_begin(&t->match, t->keys);
     if (t->match.missing == 0 || slice_trim(slice_str(text)).n == 0)
@@ -34,12 +33,12 @@ int mail_query_prepare(struct mail_query *q, struct err_detail *e)
                        "--from: expected an address such as ann@example.org, @example.org, or a text without \"@\"");
     if (q->message_id && slice_trim(slice_str(q->message_id)).n == 0)
         return err_set(e, ERR_INVALID, "--message-id has no text to search for");
-    int rc = term_prepare(q, &q->from_term, "--from", q->from, e);
+    int rc = term_prepare(&q->from_term, "--from", q->from, e);
     if (rc == 0)
-        rc = term_prepare(q, &q->subject_term, "--subject", q->subject, e);
+        rc = term_prepare(&q->subject_term, "--subject", q->subject, e);
     struct mail_term text = {0};
     if (rc == 0)
-        rc = term_prepare(q, &text, "--text", q->text, e);
+        rc = term_prepare(&text, "--text", q->text, e);
     term_close(&text);
     return rc;
 }
@@ -51,9 +50,14 @@ void mail_query_close(struct mail_query *q)
     buf_close(&q->field);
 }
 
+bool mail_query_names_content(const struct mail_query *q)
+{
+    return q->from || q->message_id || q->subject || q->text;
+}
+
 bool mail_query_has_criterion(const struct mail_query *q)
 {
-    return q->from || q->message_id || q->subject || q->text || q->since_ms != INT64_MIN || q->until_ms != INT64_MAX;
+    return mail_query_names_content(q) || q->since_ms != INT64_MIN || q->until_ms != INT64_MAX;
 }
 
 /* ---- matching ---- */
@@ -158,7 +162,7 @@ void mail_query_write(const struct mail_query *q, struct buf *out)
     shell_option_write("--subject", q->subject, out);
     shell_option_write("--text", q->text, out);
     shell_option_write("--mailbox", q->mailbox, out);
-    buf_append_str(out, q->reads_links ? " --all-links" : q->is_broad ? " --broad" : "");
+    buf_append_str(out, q->reads_links ? " --all-links" : "");
     time_write("--since", q->since_ms, out);
     time_write("--until", q->until_ms, out);
 }

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "protocol/mime/match.h"
 
-/* A substring that is compared as IMAP SEARCH does, without case and accents. */
+/* A substring that is compared as IMAP SEARCH does (TEXT_TYPED). */
 struct mail_term {
     struct text_keys *keys; /* NULL: not given */
     struct text_match match;
@@ -17,8 +17,7 @@ struct mail_query {
     const char *from; /* an address, "@domain", or (without "@") a substring of the From field */
     const char *message_id, *subject, *text, *mailbox;
     int64_t since_ms, until_ms; /* INTERNALDATE in [since, until); INT64_MIN and INT64_MAX if not given */
-    bool is_broad;    /* TEXT_TYPED, and `text` is also sought in the targets of links; otherwise TEXT_EXACT */
-    bool reads_links; /* also of messages whose links the index lacks */
+    bool reads_links;           /* `text` is also sought in link targets that the index lacks */
 
     struct mail_term from_term, subject_term;
     struct buf field;
@@ -29,6 +28,8 @@ int mail_query_prepare(struct mail_query *q, struct err_detail *e);
 void mail_query_close(struct mail_query *q);
 /* The mailbox does not count: it only limits the scope. */
 bool mail_query_has_criterion(const struct mail_query *q);
+/* Whether it says what the mail is, and not only where or how old. */
+bool mail_query_names_content(const struct mail_query *q);
 /* Checks sender, Message-ID and subject. */
 bool mail_query_matches_summary(struct mail_query *q, struct slice summary);
 

@@ -52,7 +52,7 @@ static void key_add(struct mail_matcher *m, enum search_kind kind, int field, co
     *k = (struct search_key){.kind = kind,
                              .field = field,
                              .text = slice_str(text),
-                             .rule = s->links ? TEXT_TYPED : TEXT_EXACT,
+                             .rule = TEXT_TYPED,
                              .next = s->texts,
                              .text_next = s->texts};
     s->root->child = s->texts = k;
@@ -64,7 +64,7 @@ static struct mail_matcher *matcher_new(const struct mail_scan *s)
     const struct mail_query *q = &s->query;
     struct mail_matcher *m = mem_zalloc(sizeof *m);
     m->search.attached = s->services->attached != NULL;
-    m->search.links = q->is_broad;
+    m->search.links = true;
     m->search.exact_a_labels = true; /* the purge of a look-alike domain must spare the domain that it imitates */
     m->search.root = arena_alloc(&m->arena, sizeof *m->search.root);
     m->search.root->kind = SEARCH_AND;
@@ -105,7 +105,7 @@ static bool walk_is_full(const struct walk *w)
 static bool lacks_links(const struct mail_scan *s, uint64_t content)
 {
     const struct text_lookup *lookup = s->matcher->index.judge.lookup;
-    return s->query.is_broad && s->query.text && lookup && lookup->ops->lacks_links(lookup, content);
+    return s->query.text && lookup && lookup->ops->lacks_links(lookup, content);
 }
 
 /* A blocked message is reported as not searched, whatever the index says. */
@@ -266,6 +266,13 @@ static bool hash_take(void *arg, const struct store_content *c)
     return false;
 }
 
+static bool retained_is_wanted(const struct mail_scan *s, const struct store_kept *k)
+{
+    if (s->source == MAIL_RESTORABLE)
+        return k->purge == s->purge && (s->purge || !kept_is_discarded(k->reason));
+    return s->source == MAIL_ALSO_HELD || !k->purge;
+}
+
 static bool retained_visit(void *arg, const struct store_kept *k)
 {
     struct walk *w = arg;
@@ -276,25 +283,42 @@ static bool retained_visit(void *arg, const struct store_kept *k)
     w->mailbox = k->mailbox;
     s->position = (struct mail_position){w->account.id, k->mailbox_id, k->modseq, k->uid};
     s->arrived += k->modseq < w->first_modseq;
-    bool is_wanted =
-        k->modseq >= w->first_modseq && k->deleted_ms >= s->range.since_ms && mailbox_is_wanted(s, k->mailbox);
-    struct mail_hit *h = is_wanted ? examine(w, k->email_id, k->internal_ms, k->size) : NULL;
-    if (h)
+    if (k->modseq < w->first_modseq || k->deleted_ms < s->range.since_ms || !mailbox_is_wanted(s, k->mailbox) ||
+        !retained_is_wanted(s, k))
+        return !walk_is_full(w);
+    struct mail_hit *h = examine(w, k->email_id, k->internal_ms, k->size);
+    if (h) {
         store_content_each(w->view, k->email_id - 1, hash_take, &h->hash);
+        h->retained = *k;
+        h->retained.mailbox = h->mailbox;
+        h->in_junk = false;
+    }
     return !walk_is_full(w);
 }
 
 static bool retained_walk(struct walk *w)
 {
-    const struct mail_scan *s = w->scan;
+    struct mail_scan *s = w->scan;
     struct store_kept after = {.modseq = s->position.modseq, .uid = s->position.uid};
-    if (after.modseq == 0)
-        after.modseq = s->range.first_index * ENTRY_COMMANDS_MAX;
+    if (after.modseq == 0) {
+        after = (struct store_kept){.modseq = s->range.first_index * ENTRY_COMMANDS_MAX};
+        s->unsettled += s->source != MAIL_RESTORABLE && store_kept_left(w->view, &w->account);
+    }
     if (s->range.only_deleted_here)
         w->first_modseq = store_domain_arrival_modseq(w->view, address_domain(w->account.address));
     if (w->account.kept_messages)
         store_kept_each(w->view, &w->account, &after, false, retained_visit, w);
     return !walk_is_full(w);
+}
+
+static bool account_walk(struct walk *w)
+{
+    const struct mail_scan *s = w->scan;
+    if (s->source != MAIL_RESTORABLE && s->position.modseq == 0 && !mailboxes_walk(w))
+        return false;
+    if (s->source == MAIL_ALSO_HELD && !(w->account.held && access_sees_hold(s->principal, w->account.id)))
+        return true;
+    return s->source == MAIL_IN_MAILBOXES || retained_walk(w);
 }
 
 static uint64_t account_next(const struct walk *w)
@@ -373,7 +397,8 @@ static bool index_advance(struct walk *w)
     struct mail_scan *s = w->scan;
     struct mail_scan_index *x = &s->matcher->index;
     const struct search *search = &s->matcher->search;
-    if (search->term_n == 0 || (search->body_term_n == 0 && (s->junk_only || s->retained))) /* few summaries */
+    bool has_few_summaries = s->junk_only || s->source == MAIL_RESTORABLE;
+    if (search->term_n == 0 || (search->body_term_n == 0 && has_few_summaries))
         return true;
     if (x->account != w->account.id) {
         text_lookup_free(&x->judge.lookup);
@@ -395,7 +420,7 @@ static int candidates_find(struct mail_scan *s)
         return rc;
     if (!s->accounts && s->principal && access_is_confined(s->principal))
         accounts_confine(s, w.view);
-    if (!s->begun && !s->junk_only && !s->retained && !s->expiry_ms)
+    if (!s->begun && !s->junk_only && s->source != MAIL_RESTORABLE && !s->expiry_ms)
         store_queue_destination_from(w.view, SLICE_LITERAL(WAITING_PREFIX), SLICE_LITERAL(""), waiting_count, &w);
     if (!s->matcher)
         s->matcher = matcher_new(s);
@@ -404,8 +429,8 @@ static int candidates_find(struct mail_scan *s)
         if (s->account_done || s->position.account == 0)
             s->position = (struct mail_position){.account = account_next(&w)};
         s->walk_done = s->position.account == 0;
-        s->account_done = s->walk_done || !account_enter(&w, s->position.account) ||
-                          (index_advance(&w) && (s->retained ? retained_walk : mailboxes_walk)(&w));
+        s->account_done =
+            s->walk_done || !account_enter(&w, s->position.account) || (index_advance(&w) && account_walk(&w));
     }
     store_view_close(&w.view);
     return 0;
@@ -420,7 +445,7 @@ static void old_filter_apply(struct mail_scan *s, struct mail_hit *h)
     for (unsigned i = 0; i < search->body_term_n && !s->query.reads_links && search_needs_message(search, &h->known);
          i++)
         h->known.lacks |= (uint64_t)old_index_lacks(s->services, &h->hash, search->terms[i].text) << i;
-    s->without_links += search->links && h->known.lacks != before;
+    s->without_links += h->known.lacks != before;
 }
 
 static size_t upcoming(void *arg, struct body_hash next_r[READ_HINT_MAX])

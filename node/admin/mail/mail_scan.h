@@ -12,7 +12,7 @@
 /* The last message that was examined. All zero: the start. */
 struct mail_position {
     uint64_t account, mailbox;
-    uint64_t modseq; /* of retained mail: the command that deleted it */
+    uint64_t modseq; /* of retained mail: the command that deleted it; otherwise 0 */
     uint32_t uid;
 };
 
@@ -24,6 +24,7 @@ struct mail_hit {
     struct body_hash hash;
     uint64_t size;
     int64_t received_ms;
+    struct store_kept retained; /* all zero for a message in a mailbox */
     bool in_junk;
     struct search_known known;
 };
@@ -35,6 +36,14 @@ struct retained_range {
     bool only_deleted_here; /* a moved domain brings mail with another cluster's indexes */
 };
 
+/* Where a scan looks. In each account, the mailboxes come before the retained mail. */
+enum mail_source {
+    MAIL_IN_MAILBOXES,
+    MAIL_ALSO_HELD,    /* and all that a legal hold retains */
+    MAIL_ALSO_DELETED, /* and the retained mail that no purge has marked */
+    MAIL_RESTORABLE, /* only retained mail: what `purge` has marked, or without one what was deleted in the ordinary way */
+};
+
 struct mail_scan {
     /* Set by the caller, in a zeroed struct. */
     struct services *services;
@@ -44,9 +53,10 @@ struct mail_scan {
     size_t account_n;
     char *domain;   /* canonical, on the heap like accounts; NULL: all */
     bool junk_only; /* only mailboxes with the special use \Junk */
-    bool retained;  /* scan `range` of the deleted mail instead of the mailboxes */
-    struct retained_range range;
-    int64_t expiry_ms; /* not 0: only mail that has expired at this time (expiry_rules.h) */
+    enum mail_source source;
+    uint64_t purge;
+    struct retained_range range; /* mail_scan_from_call leaves it wide open */
+    int64_t expiry_ms;           /* not 0: only mail that has expired at this time (expiry_rules.h) */
     struct mail_position position;
 
     /* Results of the last step, in the order of their positions. */
@@ -57,6 +67,7 @@ struct mail_scan {
     uint64_t examined, examined_bytes;
     uint64_t arrived;       /* left out by range.only_deleted_here */
     uint64_t unreadable;    /* bodies that no reachable node has */
+    uint64_t unsettled;     /* accounts with a deleted mailbox whose messages are not listed as retained yet */
     uint64_t without_links; /* messages whose links the index lacks */
     uint64_t blocked;       /* messages that were not searched, because they have crashed a node */
     uint64_t

@@ -51,6 +51,11 @@ static void row_add(struct search *s, const struct mail_hit *h)
                   field_text(h->summary, MIME_SUBJECT), "message_id", field_text(h->summary, MIME_MESSAGE_ID));
     json_object_set_new(row, "from_address", mail_from_address(h->summary));
     json_object_set_new(row, "in_junk", json_boolean(h->in_junk));
+    if (h->at.modseq)
+        json_object_update_new(row,
+                               json_pack("{s:b, s:I}", "held", true, "deleted_ms", (json_int_t)h->retained.deleted_ms));
+    if (h->retained.purge)
+        json_object_set_new(row, "purge", json_sprintf("%llu", (unsigned long long)h->retained.purge));
     if (s->scan.junk_only)
         s->junk_at[json_array_size(s->rows)] = h->at;
     s->page_bytes += json_dumpb(row, NULL, 0, JSON_COMPACT);
@@ -89,16 +94,16 @@ static json_t *page_make(const struct search *s)
     json_t *notes = json_array(), *data = json_pack("{s:O, s:o}", "mail", s->rows, "notes", notes);
     if (!s->scan.junk_only)
         json_object_set_new(data, "waiting_copies", json_integer((json_int_t)s->scan.waiting));
-    mail_scan_notes(&s->scan, notes);
+    mail_scan_gaps_report(&s->scan, data);
     if (!s->has_more || s->shown >= s->limit) /* the last page */
         mail_scan_waiting_note(&s->scan, notes);
     if (s->has_more && s->shown >= s->limit)
         json_array_append_new(notes, json_string("More messages match: raise or omit --limit."));
     else if (s->has_more)
         json_object_set_new(data, "after",
-                            json_sprintf("%llu %llu %u %llu", (unsigned long long)s->last.account,
-                                         (unsigned long long)s->last.mailbox, s->last.uid,
-                                         (unsigned long long)s->shown));
+                            json_sprintf("%llu %llu %u %llu %llu", (unsigned long long)s->last.account,
+                                         (unsigned long long)s->last.mailbox, s->last.uid, (unsigned long long)s->shown,
+                                         (unsigned long long)s->last.modseq));
     else if (s->shown == 0)
         json_array_append_new(notes, json_string("No message matches."));
     return data;
@@ -130,7 +135,8 @@ static bool cursor_take(struct search *s)
     uint64_t uid = 0;
     if (rest.n &&
         (slice_u64(slice_word(&rest), INT64_MAX, &p->account) || slice_u64(slice_word(&rest), INT64_MAX, &p->mailbox) ||
-         slice_u64(slice_word(&rest), UINT32_MAX, &uid) || slice_u64(slice_word(&rest), INT64_MAX, &s->shown))) {
+         slice_u64(slice_word(&rest), UINT32_MAX, &uid) || slice_u64(slice_word(&rest), INT64_MAX, &s->shown) ||
+         (rest.n && slice_u64(slice_word(&rest), INT64_MAX, &p->modseq)))) {
         admin_fail(s->call, ERR_INVALID, NULL, "\"after\" is not the value of a previous page");
         return false;
     }
@@ -144,6 +150,7 @@ static void search_begin(struct admin_call *c)
     s->call = c;
     s->rows = json_array();
     s->scan.junk_only = strcmp(c->request.verb->name, "junk list") == 0;
+    s->scan.source = s->scan.junk_only ? MAIL_IN_MAILBOXES : MAIL_ALSO_HELD;
     s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : UINT64_MAX;
     s->reported_ms = clock_steady_ms();
     s->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
@@ -166,8 +173,9 @@ ADMIN_OPERATION(mail_search, 1520, search_begin,
     .summary = "Find messages in all or some accounts",
     .about = "A message must match all given criteria. Headers and bodies are decoded, and text is compared without "
              "regard to case, accents, typographic punctuation and the grouping of digits. --text also finds the targets of "
-             "links. `mailctl mail purge --broad` removes the same messages. The search runs at low priority, and is recorded in the audit log.\n\n"
-             "Deleted mail is not searched: see `mailctl undelete list`.",
+             "links. `mailctl mail purge` removes the same messages. The search runs at low priority, and is recorded in the audit log.\n\n"
+             "For users on legal hold, it also searches all mail that the hold retains. Such a message has a time in the last "
+             "column. For other users' deleted mail, see `mailctl undelete list`.",
     .manual = "guide/find-and-export-mail.md",
     .examples = "mailctl mail search --from billing@example.net --since 2d\n"
                 "mailctl mail search --domain example.org --subject 'Your invoice' --limit 20\n"
@@ -180,9 +188,10 @@ ADMIN_OPERATION(mail_search, 1520, search_begin,
                 {"size", "SIZE", ADMIN_BYTES},
                 {"from", "FROM", ADMIN_TEXT},
                 {"subject", "SUBJECT", ADMIN_TEXT},
-                {"message_id", "MESSAGE-ID", ADMIN_TEXT}},
+                {"message_id", "MESSAGE-ID", ADMIN_TEXT},
+                {"deleted_ms", "DELETED, ON HOLD", ADMIN_TIME}},
     .destroys = NOTHING,
-    .route = {"POST", "/mail/search", "{mail:[{" FOUND_FIELDS "}], waiting_copies:int, after?}"},
+    .route = {"POST", "/mail/search", "{mail:[{" FOUND_FIELDS ", held?:bool, deleted_ms?:int, purge?}], waiting_copies:int, after?}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " all_links limit after"})
 

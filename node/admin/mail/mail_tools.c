@@ -3,6 +3,7 @@
 #include "node/admin/common/moment.h"
 
 #include "base/clock.h"
+#include "protocol/admin/result.h"
 #include "protocol/mime/summary.h"
 
 #include <stdlib.h>
@@ -48,8 +49,6 @@ static int criteria_take(const struct admin_request *r, struct mail_query *q, st
     q->text = admin_arg_string(r, "text");
     q->mailbox = admin_mailbox(admin_arg_string(r, "mailbox"));
     q->reads_links = json_is_true(json_object_get(r->args, "all_links"));
-    q->is_broad =
-        q->reads_links || json_is_true(json_object_get(r->args, "broad")) || strcmp(r->verb->name, "mail search") == 0;
     const char *const all[] = {q->from, q->message_id, q->subject, q->text};
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
         if (slice_str(all[i]).n > CRITERION_MAX)
@@ -68,6 +67,7 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s)
     struct store_view *v = NULL;
     s->services = c->host->services;
     s->principal = &c->principal;
+    s->range = (struct retained_range){.last_index = UINT64_MAX, .since_ms = INT64_MIN};
     s->query.since_ms = INT64_MIN;
     s->query.until_ms = INT64_MAX;
     if (!admin_format_available(c, STORE_FORMAT_SIEVE) || !admin_times(c, &s->query.since_ms, &s->query.until_ms))
@@ -114,23 +114,23 @@ void mail_scan_progress(struct admin_call *c, const struct mail_scan *s, const c
                                 (json_int_t)s->examined_bytes));
 }
 
-void mail_scan_notes(const struct mail_scan *s, json_t *notes)
+static void gap_report(json_t *data, uint64_t count, const char *what, const char *advice)
 {
-    if (s->unreadable)
-        json_array_append_new(notes, json_sprintf("Warning: messages whose text was not searched, because no reachable "
-                                                  "node has their body: %llu. See mailctl status.",
-                                                  (unsigned long long)s->unreadable));
-    if (s->without_links) {
-        json_array_append_new(notes, json_sprintf("Warning: messages whose link targets were not searched, because an "
-                                                  "earlier release indexed them: %llu.",
-                                                  (unsigned long long)s->without_links));
-        json_array_append_new(notes, json_string("To read them, from object storage if need be, add --all-links."));
-    }
-    if (s->blocked)
-        json_array_append_new(notes,
-                              json_sprintf("Warning: messages that were not searched, because they have crashed a "
-                                           "parser: %llu. See mailctl crash list.",
-                                           (unsigned long long)s->blocked));
+    if (count)
+        admin_incomplete(data, json_sprintf("%s: %llu. %s.", what, (unsigned long long)count, advice));
+}
+
+void mail_scan_gaps_report(const struct mail_scan *s, json_t *data)
+{
+    gap_report(data, s->unreadable, "Messages whose text was not searched, because no reachable node has their body",
+               "See mailctl status");
+    gap_report(data, s->without_links,
+               "Messages whose link targets were not searched, because an earlier release indexed them",
+               "To read them, from object storage if need be, add --all-links");
+    gap_report(data, s->blocked, "Messages that were not searched, because they have crashed a parser",
+               "See mailctl crash list");
+    gap_report(data, s->unsettled, "Users with a folder that was not searched, because it is being deleted",
+               "Try again in a minute");
 }
 
 void mail_scan_waiting_note(const struct mail_scan *s, json_t *notes)

@@ -13,8 +13,8 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s);
 json_t *mail_from_address(struct slice summary);
 /* Reports progress if *reported_ms is a second old. Does not end the call. */
 void mail_scan_progress(struct admin_call *c, const struct mail_scan *s, const char *what, int64_t *reported_ms);
-/* Adds a warning if the scan could not search some messages. */
-void mail_scan_notes(const struct mail_scan *s, json_t *notes);
+/* Marks the result as partly done if the scan could not search some messages. */
+void mail_scan_gaps_report(const struct mail_scan *s, json_t *data);
 /* Adds a warning if copies wait in the queue for the scan's accounts. */
 void mail_scan_waiting_note(const struct mail_scan *s, json_t *notes);
 

@@ -8,7 +8,7 @@
 #include "store/dav_kept.h"
 #include "store/dav_restore.h"
 
-enum { ITEM_WITHDRAWN = 8 /* beside enum dav_item_flag */, CLOCK_SKEW_MS = 60 * 1000 };
+enum { CLOCK_SKEW_MS = 60 * 1000 };
 
 struct attempt {
     struct scheduler *scheduler;
@@ -57,6 +57,16 @@ static bool inbox_item_remove(void *arg, const struct dav_item *item)
     return true;
 }
 
+static uint32_t flags_of(const struct withdrawal *w)
+{
+    return DAV_ITEM_WITHDRAWN | (w->is_purge ? DAV_ITEM_PURGED : 0);
+}
+
+static bool is_flagged(const struct withdrawal *w, const struct dav_item *item)
+{
+    return (item->flags & (DAV_ITEM_WITHDRAWN | DAV_ITEM_PURGED)) == flags_of(w);
+}
+
 /* Both plans return whether this command is the last. */
 static bool removal_plan(struct attempt *a)
 {
@@ -65,8 +75,8 @@ static bool removal_plan(struct attempt *a)
     struct dav_collection inbox;
     if (!is_from_message(a))
         return true;
-    if (!(item.flags & ITEM_WITHDRAWN)) {
-        item.flags |= ITEM_WITHDRAWN;
+    if (!is_flagged(a->order, &item)) {
+        item.flags = (item.flags & ~(uint32_t)DAV_ITEM_PURGED) | flags_of(a->order);
         Merlion__DavChange *put = dav_change_put(&s->arena, s->command->dav_write, &item, a->copy.text);
         put->check = put->ignores_quota = true;
         put->if_version = item.version;
@@ -94,14 +104,14 @@ static bool return_plan(struct attempt *a)
     uint64_t account = a->order->account;
     if (a->copy.item.version == 0)
         store_dav_kept_each(s->view, account, NULL, kept_consider, a);
-    if (!(a->kept.item.flags & ITEM_WITHDRAWN))
+    if (!is_flagged(a->order, &a->kept.item))
         return true;
     a->copy.item = a->kept.item;
     copy_read(s, &a->copy);
     if (!is_from_message(a) || (store_dav_collection_get(s->view, account, a->kept.from.id, &to) != 0 &&
                                 store_dav_collection_get(s->view, account, DAV_ID_CALENDAR, &to) != 0))
         return true;
-    a->copy.item.flags &= ~(uint32_t)ITEM_WITHDRAWN;
+    a->copy.item.flags &= ~flags_of(a->order);
     Merlion__DavChange *put =
         dav_restore_item(s->view, &s->arena, s->command->dav_write, &to, a->copy.item, a->copy.text);
     put->ignores_quota = true;

@@ -124,7 +124,8 @@ def stored(w):
     check(client.call("SearchSnippet/get", filter={"body": "confidential"}, emailIds=[odd["id"]])["list"][0]["preview"] is None, "snippet")
     check(client.call("Email/parse", blobIds=[odd["blobId"]])["notParsable"] == [odd["blobId"]], "Email/parse")
     check(emails(node, user, properties=["preview"])[0]["preview"] == "", "JMAP preview")
-    check("mailctl crash list" in str(ask(node, "mail", "search", "--text", "absent")["notes"]), "mail search does not warn")
+    r = node.ctl("mail", "search", "--text", "absent", ok=False)
+    check(r.returncode == 1 and "mailctl crash list" in r.stderr, f"mail search does not say what it left out: {r}")
     message_id = ask(node, "crash", "show", row["id"])["message_id"]
     check([m["uid"] for m in ask(node, "mail", "search", "--message-id", message_id)["mail"]] == [1], message_id)
 
@@ -152,8 +153,10 @@ def header(w):
     check(emails(w.other, user, properties=["subject", "header:Subject:asText"])[0]["subject"].startswith("This message"), "JMAP")
     check(len(Jmap(w.other, user).call("Email/query", sort=[{"property": "from"}])["ids"]) == 1, "JMAP sort")
     message_id = ask(w.other, "crash", "show", row["id"])["message_id"]
-    w.other.ctl("mail", "purge", "--user", user, "--message-id", message_id, "--yes")
+    purged = ask(w.other, "mail", "purge", "--user", user, "--message-id", message_id, "--yes")
     check(emails(w.other, user) == [], "it cannot be deleted")
+    check(ask(w.other, "undelete", "matching", "--purge", purged["purge"])["restored"] == 1, "its purge cannot be undone")
+    Jmap(w.other, user).call("Email/set", destroy=Jmap(w.other, user).call("Email/query")["ids"])
     check(message_id in str(ask(w.other, "undelete", "list", user)), "undelete list lacks the Message-ID")
     w.other.ctl("undelete", user, "--message", message_id)
     check(len(emails(w.other, user)) == 1, "it cannot be undeleted")

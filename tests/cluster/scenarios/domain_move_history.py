@@ -13,7 +13,7 @@ from support.api import Api
 from support.checks import raises
 from support.cluster import check, wait_for
 from support.domain_moves import DOMAIN, wait_state, wait_writable
-from support.mail import Smtp
+from support.mail import Imap, Smtp
 from support.mailctl import ask
 from support.modseq_offset import RECOVERED_MODSEQ, SETTINGS, cluster_far_ahead, inbox
 from support.restore import backup_point, offline
@@ -46,6 +46,11 @@ class Scenario:
         self.neighbor = b.add_users(1, "there.example")[-1]
         deliver(self.b, self.neighbor)
         self.purges = purge(self.a), purge(self.b)
+        imap = Imap(self.a, self.user)
+        imap.do(r"APPEND INBOX (\Deleted) {}", b"Subject: reminder\r\n\r\n")
+        imap.select("INBOX")
+        imap.do("EXPUNGE")
+        imap.logout()
         pairing.pair(a, b, direct=True)
         self.a.ctl("domain", "move", DOMAIN, "--to", "b", "--yes", "--no-switch")
         self.a.ctl("domain", "move", "cancel", DOMAIN)
@@ -62,9 +67,10 @@ class Scenario:
             check("former" in self.b.ctl(verb, what, "--json").stdout and "former" not in seen(), f"{verb}: {seen()}")
 
     def undo_spares_arrived_mail(self):
-        result = undo(self.b, self.purges[1].split("-")[0] + "-")  # as printed by a purge that has timed out
-        check(result["restored"] == 1 and "--domain" in result["notes"][0], result)
-        check(undo(self.b, self.purges[0], "--domain", DOMAIN)["restored"] == 1, "the source's purge cannot be undone")
+        result = ask(self.b, "undelete", "matching", "--purge", "1-", "--subject", "reminder")  # a range, as before format 8
+        check(result["restored"] == 0 and "--domain" in result["notes"][0], result)
+        check(undo(self.b, self.purges[1])["restored"] == 1, "the target's purge cannot be undone by itself")
+        check(undo(self.b, self.purges[0])["restored"] == 1, "the source's purge cannot be undone")
         purge_id = purge(self.b)
         check(undo(self.b, purge_id)["restored"] == 3, "a purge after the move cannot be undone")
 

@@ -194,7 +194,9 @@ def phishing(t, cluster, users):
     check(ask(node, "mail", "purge", *criteria, "--yes")["messages"] == 0, "a second run finds mail")
     check(undo(cluster.nodes[1], result["undo"]) == len(users) - 2, "the undo command restores other mail than the purge removed")
     check(found(node, *criteria) == [(user, "INBOX") for user in users if user not in (unretained, own)], "after the undo")
-    check(ask(node, "undelete", "matching", "--deleted-since", "2h", "--text", "immediately")["restored"] == 1, "--deleted-since")
+    check(ask(node, "undelete", "matching", "--deleted-since", "2h", "--text", "immediately")["restored"] == 0, "--deleted-since undoes a purge")
+    first, = ask(node, "mail", "purge", "list")["purges"]
+    check(own in first["criteria"] and ask(node, "undelete", "matching", "--purge", first["purge"])["restored"] == 1, first)
     wait_for(lambda: any(s["step"] == "deleted" and " by " in s["what"] for s in ask(node, "trace", "<phish@example.net>")["steps"]),
              30, "mailctl trace does not show the purge")
     Smtp(node, "lmtp").send("billing@example.net", [unretained], PHISH)

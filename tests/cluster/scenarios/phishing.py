@@ -40,20 +40,68 @@ def undo(o, result):
 
 def purges(o):
     invite(o, "payroll")
-    plain = purge(o, "payroll")
-    check(holders(o, "payroll") == [True] * 3 and "--events" in "".join(plain["notes"]), f"without --events: {plain}")
-    undo(o, plain)
-    same((purge(o, "payroll", "--events", "--dry-run")["events"], holders(o, "payroll")), (0, [True] * 3), "a dry run")
+    by_age = ask(o.node, "mail", "purge", "--since", "1d", "--yes")
+    check(by_age["purged"] == 3 and holders(o, "payroll") == [True] * 3, f"a purge by age: {by_age}")
+    undo(o, by_age)
+    same((purge(o, "payroll", "--dry-run")["events"], holders(o, "payroll")), (0, [True] * 3), "a dry run")
     o.cat.delete(o.cat.path_of("payroll"), {"Schedule-Reply": "F"}).ok()
     o.ctl("user", "retention", BOB, "0", "--yes")
     o.ctl("user", "hold", BOB)
     before = o.bob.copy("payroll")
-    done = purge(o, "payroll", "--events")
+    done = purge(o, "payroll")
     same((done["events"], holders(o, "payroll"), o.bob.inbox("payroll")), (2, [False] * 3, []), "after the purge")
     same((undo(o, done)["events"], holders(o, "payroll")), (2, [True, True, False]), "the undo, but not of the user's own deletion")
     same(o.bob.copy("payroll"), before, "the event of a user on legal hold")
     o.drain()
     same(o.sent(), [], "answers to the sender")
+
+
+def expunge(o, user, subject):
+    imap = Imap(o.node, user)
+    imap.select("INBOX")
+    uid, = found(o, subject, "--user", user)
+    imap.do(rf"UID STORE {uid['uid']} +FLAGS (\Deleted)")
+    imap.do("EXPUNGE")
+    imap.logout()
+
+
+def found(o, subject, *options):
+    return ask(o.node, "mail", "search", "--subject", subject, *options)["mail"]
+
+
+def listed(api):
+    return [(row["purge"], row["criteria"], row["messages"], row["events"]) for row in api.call("mail purge list")["purges"]]
+
+
+def only_the_undo_restores(o):
+    """Ann has deleted the invitation before the purge. Bob is on legal hold."""
+    def state():
+        return [(row["user"], "held" in row) for row in found(o, "bonus")], holders(o, "bonus")
+    own, other = (Api.with_token(o.node, "--domain", domain, name=domain) for domain in ("example.org", "example.net"))
+    invite(o, "bonus")
+    expunge(o, ANN, "bonus")
+    same(state(), ([(BOB, False), (CAT, False)], [True] * 3), "before the purge")
+    done = own.call("mail purge", subject="bonus")
+    same((done["purged"], done["already_deleted"], done["events"]), (2, 1, 3), "the purge")
+    same((listed(own), listed(other)), ([(done["purge"], "--subject 'bonus'", 2, 3)], []), "the lists of purges")
+    for user in ANN, BOB, CAT:
+        o.ctl("undelete", user, "--since", "1h")
+        o.ctl("undelete", user, "--uid", "bonus")
+    o.ctl("undelete", "matching", "--deleted-since", "1h", "--subject", "bonus")
+    same(other.call("undelete matching", purge=done["purge"])["restored"], 0, "an undo by another customer")
+    same(state(), ([(BOB, True)], [False] * 3), "after restoring deleted mail and events")
+    same((found(o, "bonus")[0]["purge"], purge(o, "bonus")["undo"]), (done["purge"], None), "the held copy, and a second purge")
+    o.ctl("undelete", "matching", "--purge", done["purge"], "--user", CAT)
+    same((state(), len(listed(own))), (([(BOB, True), (CAT, False)], [False, False, True]), 1), "after an undo for one user")
+    undo(o, done)
+    same((state(), listed(own)), (([(BOB, False), (CAT, False)], [True] * 3), []), "after the undo")
+    done = purge(o, "bonus", "--user", ANN)
+    same((done["purged"], holders(o, "bonus")), (0, [False, True, True]), "a purge that finds only deleted mail")
+    undo(o, done)
+    o.ctl("undelete", ANN, "--only", "mail")
+    same(state(), ([(user, False) for user in (ANN, BOB, CAT)], [True] * 3), "Ann restores her own deletion")
+    o.ctl("user", "retention", BOB, "default", "--yes")
+    o.ctl("user", "release", BOB, "--yes")
 
 
 def forgeries(o):
@@ -64,10 +112,10 @@ def forgeries(o):
     invite(o, "genuine", envelope="forger@unverified.example", summary="Pay now", subject="forged From")
     invite(o, "inside", author=OTHER, organizer=ANN, subject="forged colleague")
     invite(o, "inside", [BOB], author=CAT, organizer=ANN, subject="forged by a colleague")
-    done = purge(o, "forged", "--events")
+    done = purge(o, "forged")
     same((done["purged"], done["events"]), (13, 0), "the purge of forgeries")
     same((holders(o, "genuine"), holders(o, "inside")), ([True] * 3, [True, True, False]), "the genuine meetings")
-    done = purge(o, "Stolen account", "--events")
+    done = purge(o, "Stolen account")
     same((holders(o, "inside"), params(o.ann.copy("inside"), BOB)), ([True, False, False], ["NEEDS-ACTION"]), "a colleague's invitation")
     o.ann.delete(o.ann.path_of("inside")).ok()
     undo(o, done)
@@ -112,9 +160,9 @@ def reports(o):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(lambda user: report(user, "second"), [BOB, CAT, CAT]))
     text, = told(o, ANN)
-    listed = ask(o.node, "phishing", "list")["reports"]
-    same([(row["from"], row["subject"]) for row in listed], [(FAR, "first"), (FAR, "second")], "the list")
-    check(re.search(rf"/admin/#/search/{listed[1]['reported_ms']}\s", text), text)
+    reported = ask(o.node, "phishing", "list")["reports"]
+    same([(row["from"], row["subject"]) for row in reported], [(FAR, "first"), (FAR, "second")], "the list")
+    check(re.search(rf"/admin/#/search/{reported[1]['reported_ms']}\s", text), text)
     send("hosted", EVE)
     report(EVE, "hosted")
     same((len(told(o, ANN)), len(told(o, EVE))), (1, 1), "a domain with its own administrator")
@@ -143,12 +191,14 @@ def interrupted(o):
     becomes(left, 90, "the events")
     victim = next(node for node in o.cluster.nodes if node is not o.node and node is not o.cluster.leader())
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        pool.submit(victim.ctl, "mail", "purge", "--subject", "campaign", "--events", "--yes")
+        pool.submit(victim.ctl, "mail", "purge", "--subject", "campaign", "--yes")
         wait_for(lambda: not o.ann.copy("many0"), 60, "the purge does not begin", every=0.001)
         victim.kill()
-    purge(o, "campaign", "--events")
+    purge(o, "campaign")
     same(left(), 0, "events after the second purge")
-    o.ctl("undelete", "matching", "--deleted-since", "1h", "--subject", "campaign", "--events")
+    for row in ask(o.node, "mail", "purge", "list")["purges"]:
+        if "campaign" in row["criteria"]:
+            o.ctl("undelete", "matching", "--purge", row["purge"])
     same(left(), 90, "events after the undo")
     victim.start()
 
@@ -165,11 +215,11 @@ def unreadable(t):
     wait_for(o.node.ready, 60, "the node does not serve without its bodies")
     words = "mail", "purge", "--subject", "lost", "--yes"
     for outcome in "purged", "restored":
-        r = o.ctl("--json", *words, "--events", ok=False)
+        r = o.ctl("--json", *words, ok=False)
         check(r.returncode == 1 and f"{outcome} WITHOUT THEIR EVENTS" in r.stdout and "are removed" not in r.stdout, r)
         done = json.loads(r.stdout)
         same((done[outcome], done["events"], done["unreadable_invitations"]), (3, 0, 3), f"invitations {outcome} without a body")
-        words = "undelete", "matching", "--subject", "lost", "--deleted-since", "1h"
+        words = "undelete", "matching", "--purge", done.get("purge")
     fails(o.node, "its event is unchanged", "phishing", "report", ANN, id_of(o, ANN, "lost"))
     same(holders(o, "lost"), [True] * 3, "their events")
 
@@ -185,17 +235,17 @@ def before_finalize(t):
     imap = Imap(node, user)
     imap.append("INBOX", f"Subject: early\r\nContent-Type: text/calendar; method=REQUEST\r\n\r\n{meeting('early', FAR, [user])}".encode())
     imap.logout()
-    words = "mail", "purge", "--subject", "early"
-    for more in "--preview", "--yes":
-        fails(node, "--events needs a finalized upgrade", *words, "--events", more)
-    done = ask(node, *words, "--yes")
-    check(done["purged"] == 1 and "stay in the calendars, because the upgrade is not finalized" in "".join(done["notes"]), done)
+    r = node.ctl("--json", "mail", "purge", "--subject", "early", "--yes", ok=False)
+    done = json.loads(r.stdout)
+    check(r.returncode == 1 and done["purged"] == 1 and "because the upgrade is not finalized" in done["incomplete"][0], done)
+    node.ctl("upgrade", "finalize", "--yes")
+    same(ask(node, *shlex.split(done["undo"])[1:])["restored"], 1, "the undo of a purge that has left no marks")
 
 
 def run(t):
     office = Office(t, 3, SPF)
     office.ctl("settings", "set", "check.trusted", "none")
-    for part in purges, forgeries, reports, interrupted:
+    for part in purges, only_the_undo_restores, forgeries, reports, interrupted:
         part(office)
         t.say(part.__name__)
     office.cluster.verify()

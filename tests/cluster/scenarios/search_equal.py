@@ -119,16 +119,15 @@ def spellings(ann):
 
 
 def typed(ann, node):
-    """What is typed finds what was written, but a purge matches that only when asked to."""
+    """What is typed finds what was written, and a purge matches the same."""
     for term in '"Tan"', "O'Neil", "65550142":
         same(len(ann.jmap({"text": term})), 1, term)
     same([len(ann.jmap({"text": term})) for term in ("prese", '"prese"', "payroll-update")], [1, 0, 0], "words, and links for users")
     same([ann.imap("Secret", f"SEARCH {key} {{}}", "O'Neil") for key in ("SUBJECT", "HEADER Subject")],
          [[[b"* SEARCH 1"]], [[b"* SEARCH"]]], "HEADER stays exact")
     for term in "payroll-update.example", "O'Neil", "65550142":
-        purges = [json.loads(node.ctl("mail", "purge", "--json", "--dry-run", "--text", term, *option).stdout)["messages"]
-                  for option in ([], ["--broad"])]
-        same((len(ann.mailctl("--text", term)), purges), (1, [0, 1]), f"mail search and purge for {term}")
+        purged = json.loads(node.ctl("mail", "purge", "--json", "--dry-run", "--text", term).stdout)["messages"]
+        same((len(ann.mailctl("--text", term)), purged), (1, 1), f"mail search and purge for {term}")
 
 
 def index_corrupt(rng, node):

@@ -124,8 +124,11 @@ def cold_index_failure_is_listed(w):
 def upgrade_in_place(w):
     """From 0.6.0. This node has no bodies of cold mail."""
     def links(*options):
-        answer = json.loads(node.ctl("mail", "search", "--json", "--text", "link7.example", *options).stdout)
-        return [row["uid"] for row in answer["mail"]], any("link targets were not searched" in note for note in answer["notes"])
+        r = node.ctl("mail", "search", "--json", "--text", "link7.example", *options, ok=False)
+        answer = json.loads(r.stdout)
+        is_partial = "link targets were not searched" in str(answer.get("incomplete"))
+        check(r.returncode == is_partial, r)
+        return [row["uid"] for row in answer["mail"]], is_partial
     node, present = w.joined[0], Build(os.path.join(w.t.build, "maild"))
     for _ in range(2):
         w.wait_indexed(node)
