@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/json.h"
 #include "node/admin/domains/old_server.h"
+#include "node/admin/migration/probe.h"
 #include "node/admin/migration/source.h"
 #include "store/command.pb-c.h"
 #include "store/old_server.h"
@@ -130,9 +131,7 @@ static void status_answer(struct admin_call *c, enum migration_pass awaited)
     if (!c->request.verb->looks && json_get_int(status, "total") > (int64_t)json_array_size(rows))
         admin_note(status, json_string("Failures are listed first. For all users, see: mailctl migration status"));
     if (strcmp(c->request.verb->name, "migration start") == 0)
-        admin_note(
-            status,
-            json_string("The job runs in the background. mailctl migration status shows whether the logins work."));
+        admin_note(status, json_string("The job runs in the background. mailctl migration status shows its progress."));
     if (json_get_int(status, "unaccepted") > 0 && !admin_arg_given(&c->request, "after"))
         admin_note(status, json_string("Some items cannot be copied. Review them with: mailctl migration left-behind"));
     if (json_get_int(status, "outside") > 0 && !admin_arg_given(&c->request, "after"))
@@ -242,6 +241,17 @@ static bool sources_are_free(struct admin_call *c, const json_t *selection)
     return true;
 }
 
+/* While nothing is copied, a check stores the source first, and its passes are the test. --delivery must work while the source is down. */
+static bool source_works(struct admin_call *c, const json_t *job, const json_t *selection, bool starts)
+{
+    const bool is_running = json_get_bool(job, "started") || json_get_bool(selection, "started");
+    const bool is_new = admin_arg_given(&c->request, "from");
+    if (starts)
+        return (is_running && !is_new && admin_arg_given(&c->request, "delivery")) ||
+               migration_probe(c, job, selection, false);
+    return !is_running || !is_new || migration_probe(c, job, selection, !admin_arg_bool(&c->request, "background"));
+}
+
 static bool enroll(struct admin_call *c, user_editor *edit)
 {
     json_t *before = migration_open(c, true), *selection = before ? migration_select(c) : NULL;
@@ -252,7 +262,8 @@ static bool enroll(struct admin_call *c, user_editor *edit)
     if (!migration_names_users(c) && json_get_bool(before, "all_enrolled"))
         json_array_clear(others);
     if (!job_update(c, job) || (!(migration_names_users(c) && json_equal(job, before)) && !manages_all(c, selection)) ||
-        !may_enroll(c, job, others) || !sources_are_free(c, selection) || !job_write(c, before, job) ||
+        !may_enroll(c, job, others) || !sources_are_free(c, selection) ||
+        !source_works(c, job, selection, edit == start_edit) || !job_write(c, before, job) ||
         !migration_users_change(c, job, json_object_get(selection, "enrolled"), edit) ||
         !migration_users_change(c, job, others, edit))
         return false;
@@ -475,7 +486,8 @@ ADMIN_OPERATION(migration_check, 1491, check,
     .name = "migration check",
     .summary = "Test a migration's logins, and compare the sizes with the quotas",
     .about = "Stores the source and its encrypted credentials, adds the users to the domain's migration, and copies "
-             "nothing. The exit status is 0 only if every user's mail can be read and fits.\n\n"
+             "nothing. The exit status is 0 only if every user's mail can be read and fits. The source of a running job is replaced only if "
+             "that check passes, or with --background if a login works.\n\n"
              "Without --user and --group, users who are added to the domain later join the migration, and the "
              "domain's old server keeps getting their mail until their cutover.",
     .manual = "guide/migration.md",
@@ -491,7 +503,8 @@ ADMIN_OPERATION(migration_check, 1491, check,
 ADMIN_OPERATION(migration_start, 1492, start,
     .name = "migration start",
     .summary = "Copy a domain's mail from an IMAP server in the background",
-    .about = "The cluster checks each user, copies the mail, and keeps it in step until the cutover. Repeat the command "
+    .about = "The command first logs in at the source, and changes nothing unless that works for one of up to five users. "
+             "The cluster then checks each user, copies the mail, and keeps it in step until the cutover. Repeat the command "
              "to retry at once, to add users, or to replace the source, whose credentials and options must then all "
              "be given. Only a cluster administrator's source can have a private address.\n\n"
              "If the domain has an old server (`mailctl domain old-server`), that server keeps getting the mail of "

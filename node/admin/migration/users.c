@@ -160,6 +160,8 @@ static bool other_select(struct walk *w, const struct store_account *a)
 static void select_visit(struct walk *w, const struct store_account *a, const json_t *user, bool is_named)
 {
     const bool is_managed = access_manages(w->view, &w->call->principal, a);
+    if (json_get_bool(user, "started"))
+        json_object_set_new(w->result, "started", json_true());
     if (user && !is_managed)
         json_object_set_new(w->result, "superior", admin_text(a->address));
     if (is_named && !is_managed && w->named)
@@ -170,6 +172,8 @@ static void select_visit(struct walk *w, const struct store_account *a, const js
     if (!is_named || !is_managed || (!user && !other_select(w, a)))
         return;
     json_array_append_new(json_object_get(w->result, user ? "enrolled" : "others"), json_integer((json_int_t)a->id));
+    if (json_get_int(user, "phase") > PHASE_NEW && !json_get_text(user, "error_code")[0])
+        migration_number_set(w->result, "working", (int64_t)a->id);
     if (user && json_get_int(user, "phase") < PHASE_COPIED)
         json_object_set_new(w->result, "uncopied", admin_text(a->address));
     if (user && json_get_int(user, "phase") < PHASE_CUT_OVER)

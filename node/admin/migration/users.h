@@ -22,6 +22,8 @@ bool migration_names_users(const struct admin_call *c);
  *     superior    an enrolled user of the domain, named or not, whom the principal does not manage. The lists have no such users
  *     uncopied    an enrolled user whose first copy is incomplete
  *     uncut       an enrolled user who is not cut over
+ *     working     the id of an enrolled user whose last pass has succeeded
+ *     started     true if copying was started for any user of the domain
  *
  * As from admin_own. NULL: the call has failed. */
 json_t *migration_select(struct admin_call *c);

@@ -146,7 +146,7 @@ int migration_child_start(struct migration_child *c, struct replication *r, cons
     int fd = -1;
     *c = (struct migration_child){.output = -1, .errors = -1, .advanced_ms = clock_steady_ms()};
     if (!mailctl_find(mailctl)) {
-        err_set(&c->why, ERR_NOTFOUND, "mailctl is not installed on the leader");
+        err_set(&c->why, ERR_NOTFOUND, "mailctl is not installed on every node");
     } else if (secret_open(r, MIGRATION_JOB, slice_str(json_get_text(order->job, "secret")), &secret)) {
         err_set(&c->why, ERR_CORRUPT, "cannot decrypt the credentials: give them again with mailctl migration start");
     } else {
@@ -208,7 +208,7 @@ static void result_read(struct migration_child *c, int status)
     if (json_array_size(json_object_get(c->result, "users")) == 1)
         return;
     if (WIFEXITED(status) && WEXITSTATUS(status) == SANDBOX_NONE)
-        err_set(&c->why, ERR_IO, "the leader's system does not allow the importer's sandbox (Landlock and seccomp)");
+        err_set(&c->why, ERR_IO, "a node's system does not allow the importer's sandbox (Landlock and seccomp)");
     else if (!c->why.text[0])
         err_set(&c->why, ERR_IO, "mailctl import ended without a result (%s %d)",
                 WIFEXITED(status) ? "exit status" : "signal",

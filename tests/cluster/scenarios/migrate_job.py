@@ -118,7 +118,19 @@ def refusals(firm):
     check(api.refused("migration start", domain=firm.domain, insecure=True).status == 422, "a source changes without its credentials")
     firm.node.ctl("role", "grant", firm.users[0], "administrator")
     check(api.refused("migration start", **source).status == 403, "a domain administrator fills an administrator's account")
-    firm.do("start", "--interval", "1", credentials={**firm.provider.credentials(), "client_secret": "wrong"})
+    wrong = {**firm.provider.credentials(), "client_secret": "wrong"}
+    check("AADSTS7000215" in firm.do("start", credentials=wrong, ok=False)["error"], "a wrong secret is not explained")
+    firm.provider.SECRET = "revoked"
+    firm.do("start", "--interval", "1", credentials=firm.provider.credentials())
+    for verb in "start", "check":
+        firm.do(verb, credentials=wrong, ok=False)
+    firm.node.ctl("user", "quota", firm.users[3], "100", "--yes")
+    check("quota" in firm.do("check", "--exclude", "Archive", credentials=firm.provider.credentials(), ok=False)["error"], "the check passes")
+    firm.node.ctl("user", "quota", firm.users[3], "1G", "--yes")
+    firm.do("start")  # with the stored secret
+    firm.provider.SECRET = Microsoft365.SECRET
+    firm.do("start", ok=False)
+    firm.do("start", "--delivery", "old")
 
 
 def reused_addresses(firm, renamed, removed):
