@@ -31,8 +31,8 @@ bool handing_record(struct hand_in *h, const struct report_entry *e)
     import_report_add(h->report, &h->list, e);
     if (e->outlook)
         left_behind_add(&h->left, e);
-    if (e->kind == REPORT_DISCARDED && hand_in_is_job(h->o))
-        left_behind_add(&h->stand_ins, e);
+    if (e->kind == REPORT_DISCARDED) /* a job asks for consent when it is finished */
+        left_behind_add(hand_in_is_job(h->o) ? &h->stand_ins : &h->left, e);
     return !e->outlook && e->kind != REPORT_NOTE && e->kind != REPORT_DISCARDED;
 }
 

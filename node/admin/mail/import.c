@@ -93,7 +93,7 @@ ADMIN_OPERATION(import, 1490, import,
         "A source that is damaged or an older copy never deletes mail.\n\n"
         "Every run ends with a report of the messages found, imported, already present and skipped, which names each "
         "skipped message and folder. The exit status is 1 if anything was left behind, except for new mail that the "
-        "old server has not assigned a UID yet. For items that cannot be copied, the report prints an ID. With that ID, "
+        "old server has not assigned a UID yet. For items that cannot be copied, such as those that Exchange cannot convert, the report prints an ID. With that ID, "
         "--accept lets a run succeed without exactly those items.\n\n"
         "--users names a CSV file whose first line lists its columns: `user`; `from`, `login` and `password` if they "
         "differ between users; `quota`; and `hash`, to add users that do not exist yet (see `mailctl user add "

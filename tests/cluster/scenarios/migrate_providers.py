@@ -137,6 +137,15 @@ def stand_ins(move, provider, non_mail):
     move.expect()
 
 
+def deleted_stand_in(move, provider):
+    """It may be mail, so every run fails until its loss is accepted."""
+    provider.add(move.user, provider.trash, failures=math.inf)
+    provider.add(move.user, provider.trash)
+    for words in [], [], ["--last"], ["--compare"]:
+        left = move.run(*words, status=1, discarded=1)["users"][0]["left_behind"]
+    move.run("--last", "--accept", left["id"])
+
+
 def unknown_language(move, provider):
     """Such a folder cannot be told from a mail folder whose messages all fail."""
     names = ("Egutegia", "Kontaktuak", "Zereginak")
@@ -178,6 +187,7 @@ CASES = [
       for refusal in ("BAD Request is throttled. Suggested Backoff Time: 30 milliseconds", Microsoft365.expiry,
                       "NO Server Unavailable. 15")),
     (long_backoff, Microsoft365), (refused_logins, Microsoft365),
+    (deleted_stand_in, Microsoft365),
     (stand_ins, Microsoft365, ("Calendar", "Contacts", "Tasks", "Calendar/Birthdays", "Journal")),
     (stand_ins, Microsoft365, ("日历", "联系人", "任务")),
     (unknown_language, Microsoft365),
