@@ -8,6 +8,7 @@
 #include "node/transfer/backup/records.h"
 #include "node/mailbox/objectstore/storage_config.h"
 #include "node/core/trace/trail.h"
+#include "protocol/admin/result.h"
 #include "store/audit.h"
 
 enum { WAIT_MS = 5000, ROWS_MAX = 50 };
@@ -63,11 +64,12 @@ static const char *outcome_of(const json_t *row)
 static json_t *row_of(struct store_view *v, const struct trail_step *step, const char *kind)
 {
     struct slice error = note_field_find(&step->note, NOTE_REPLY).text;
+    const bool has_failed = error.n && !slice_eq(error, SLICE_LITERAL(AUDIT_INCOMPLETE));
     struct note_field field;
     json_t *row = json_pack("{s:o, s:I, s:s, s:o, s:o, s:n}", "node", admin_node_name(v, step->node), "time_ms",
                             (json_int_t)step->note.time_ms, "kind", kind, "folder",
                             admin_text(note_field_find(&step->note, NOTE_WORD).text), "error",
-                            error.n ? admin_text(error) : json_null(), "point");
+                            has_failed ? admin_text(error) : json_null(), "point");
 
     for (size_t i = 0; i < COUNT_N; i++)
         json_object_set_new(row, counts[i], json_null());

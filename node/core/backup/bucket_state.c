@@ -130,7 +130,8 @@ const char *bucket_state_name(const struct bucket_state *st)
 {
     if (buf_len(&st->bucket) == 0)
         return "off";
-    return st->paused ? "paused" : st->alive ? "running" : st->failure || st->damaged ? "failing" : "idle";
+    const bool is_failing = st->failure || st->damaged || json_get_int(st->result, "lost");
+    return st->paused ? "paused" : st->alive ? "running" : is_failing ? "failing" : "idle";
 }
 
 int bucket_state_write(struct services *s, const struct bucket_change *changes, size_t n, struct err_detail *e)

@@ -68,6 +68,8 @@ static int run(struct services *s, const struct backup_destination *d, struct ba
                                                is_inside(d->folder, o->data), "plain_chosen", made.plain_is_chosen,
                                                "plain_left", r->encrypted && made.has_plain_points)
                                    : NULL;
+    if (r->lost)
+        json_object_set_new(details, "lost", json_integer((json_int_t)r->lost));
     backup_run_record(s, d, r, o->full, details);
     json_decref(details);
     *is_recorded_r = r->lost || !s->replication || backup_age_reset(s, &start, e) == 0;

@@ -7,6 +7,7 @@
 #include "node/core/runtime/body_source.h"
 #include "node/core/runtime/waiter.h"
 #include "node/core/settings/settings.h"
+#include "protocol/admin/result.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -165,10 +166,9 @@ void backup_result_notes(const struct backup_result *r, json_t *result)
                                            "what deletes or changes the backup.",
                                            damage.text));
     if (r->lost)
-        json_array_append_new(notes,
-                              json_sprintf("WARNING: this backup is incomplete, and removed no restore point. No "
-                                           "reachable node has the bodies of %llu messages; see mailctl status.",
-                                           (unsigned long long)r->lost));
+        admin_incomplete(result, json_sprintf("This backup is incomplete, and removed no restore point. No reachable "
+                                              "node has the bodies of %llu messages; see mailctl status.",
+                                              (unsigned long long)r->lost));
     if (r->governance_remains)
         json_array_append_new(notes,
                               json_string("WARNING: the server keeps older objects in governance mode. For a restore "

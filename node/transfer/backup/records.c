@@ -288,8 +288,8 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct m
 {
     json_t *drill = backup_record_get(s, BACKUP_DRILL);
     json_t *damage = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
-    json_t *directories = has_bucket ? NULL : backup_record_get(s, BACKUP_DIRECTORIES);
-    const json_t *newest = json_array_get(directories, 0);
+    json_t *directories = backup_record_get(s, BACKUP_DIRECTORIES);
+    const json_t *last = json_array_get(directories, 0), *newest = has_bucket ? NULL : last;
     const char *folder = json_get_string(drill, "folder");
     const int64_t overdue_ms = backup_directory_overdue_hours(s) * 3600 * 1000;
     if (json_get_string(drill, "error") && (folder ? backup_node_is_member(s, drill) : has_bucket))
@@ -299,6 +299,10 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct m
     else if (damage && backup_node_is_member(s, damage))
         member_problems_add(out, PROBLEM_BACKUP_DIRECTORY, "the backup directory on %s was damaged: %s",
                             json_get_string(damage, "node"), json_get_text(damage, "folder"));
+    /* A later complete backup to the bucket ends this report too. */
+    if (json_get_int(last, "lost") && (uint64_t)backup_age_ms(s) >= (uint64_t)age_of(s, json_get_int(last, "time_ms")))
+        member_problems_add(out, PROBLEM_BACKUP_FAILING, "message bodies that the last backup on %s lacks: %lld",
+                            json_get_text(last, "node"), json_get_int(last, "lost"));
     if (newest && !backup_node_is_member(s, newest))
         member_problems_add(out, PROBLEM_BACKUP_NODE,
                             "the newest backup is on %s, which was removed or replaced: back up on another node",

@@ -4,11 +4,14 @@ import glob
 import hashlib
 import json
 import os
+import re
+import shlex
 import subprocess
+import tempfile
 
 from support.body_corruption import damage, healed, read_all, records
-from support.cluster import Failure, check, wait_for
-from support.health import wait_alert
+from support.cluster import TOP, Failure, check, wait_for
+from support.health import wait_alert, wait_problem
 from support.mail import Imap, ImapNo
 
 
@@ -73,6 +76,18 @@ def fetch_is_refused(node, user, number):
         c.logout()
 
 
+def timer_unit_run(t, node, folder):
+    """Runs the commands of merlion-backup.service up to the first that fails. Those of a drop-in would follow the first."""
+    with open(os.path.join(TOP, "deploy/merlion-backup.service")) as f, tempfile.TemporaryDirectory(dir=t.dir) as runtime:
+        unit = f.read().replace("%t/merlion-backup", runtime).replace("${BACKUP_ARGUMENTS}", folder)
+        unit = unit.replace("/usr/bin/mailctl", f"{t.build}/mailctl --socket {node.admin}")
+        codes = []
+        for command in re.findall(r"(?m)^ExecStart(?:Post)?=(.*)", unit):
+            if not any(codes):
+                codes.append(subprocess.run(shlex.split(command), capture_output=True).returncode)
+        return codes
+
+
 def repaired_from_a_backup(t, cluster, user, messages, backup):
     first = cluster.nodes[0]
     for node in cluster.nodes:
@@ -91,7 +106,12 @@ def repaired_from_a_backup(t, cluster, user, messages, backup):
     wait_alert(first, "bodies-lost", "page")
     fetch_is_refused(first, user, 2)
     incomplete = os.path.join(cluster.dir, "incomplete")
-    check("backup is incomplete" in first.ctl("backup", incomplete, "--plain").stdout, "an incomplete backup does not say so")
+    r = first.ctl("backup", incomplete, "--plain", ok=False)
+    check(r.returncode == 1 and "backup is incomplete" in r.stderr, f"an incomplete backup: {r}")
+    wait_problem(first, "backup-failing")
+    check(ctl_json(first, "backup", "status")[1]["backups"][0]["outcome"] == "incomplete", "backup status hides the loss")
+    check(timer_unit_run(t, first, incomplete) == [0, 1], "the timer skips the off-site copy, or succeeds")
+    check(timer_unit_run(t, first, "/proc/none") == [1], "the timer copies a backup that was not written")
     check(ctl_json(first, "backup", "verify", incomplete)[0] == 1, "an incomplete backup verifies")
     code, result = ctl_json(first, "backup", "run", incomplete, "--plain", "--drill")
     check((code, result["drill"]["lost"]) == (1, 2), f"a backup with a drill that fails: {code} {result}")
@@ -100,6 +120,7 @@ def repaired_from_a_backup(t, cluster, user, messages, backup):
     result = ctl_json(first, "restore", backup, "--user", user)[1]
     check((result["restored"], result["repaired"], result["lost"]) == (0, 2, 0), f"restore: {result}")
     wait_for(lambda: all(n.metric("merlion_bodies_missing") == 0 for n in cluster.nodes), 30, "not all nodes are repaired")
+    check(timer_unit_run(t, first, incomplete) == [0, 0], "the timer fails after the repair")
     cluster.wait_well()
     for node in cluster.nodes:
         read_all(node, user, messages)
