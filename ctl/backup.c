@@ -1,5 +1,6 @@
 #include "ctl/backup.h"
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "ctl/connection.h"
@@ -9,9 +10,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- backup set, and --key-to ---- */
+enum { PIPE_POLL_MS = 10 };
+
+/* ---- backup set, and saving the storage keys ---- */
 
 /* Takes the reference to args, and reports an error. The caller closes *answer_r in any case. */
 static enum ctl_exit step(const struct options *o, const char *verb, json_t *args, struct admin_answer *answer_r)
@@ -36,17 +42,75 @@ static enum ctl_exit setting_set(const struct options *o, const char *arg, const
     return code;
 }
 
-static int key_export(const struct options *o, int fd, const char *path, struct err_detail *e)
+/* A node of an earlier release has recorded the export already, and its answer lacks "saved". */
+static int key_confirm(const struct options *o, const json_t *export, struct err_detail *e)
 {
     struct admin_answer a = {0};
-    int error = 0, rc = connection_ask_once(o, o->timeout_s, "storage key export", NULL, &a, e);
+    struct err_detail why;
+    if (!json_is_false(json_object_get(export, "saved")))
+        return 0;
+    json_t *args = json_pack("{s:s}", "key", json_get_text(export, "key"));
+    int rc = connection_ask_once(o, o->timeout_s, "storage key confirm", args, &a, &why);
     if (rc == 0 && a.kind != ADMIN_OK)
-        rc = err_set(e, a.code, "%s", a.text);
-    else if (rc == 0 && json_is_false(json_object_get(a.data, "complete"))) /* a node of 0.7.0 does not say */
-        rc = err_set(e, ERR_UNAVAILABLE, "this node has lost its quorum, so it may lack the newest keys");
-    if (rc == 0 && (error = file_write_all(fd, json_get_slice(a.data, "text"))) == 0)
-        error = fsync(fd) ? errno : file_sync_parent(path);
+        rc = err_set(&why, a.code, "%s", a.text);
+    json_decref(args);
     admin_answer_close(&a);
+    return rc ? err_set(e, rc, "the keys are written, but do not count as saved: %s", why.text) : 0;
+}
+
+/* A pipe takes the keys even if its reader then exits without reading them, as ssh does when it cannot connect. */
+static bool output_has_arrived(const struct options *o, mode_t mode)
+{
+    struct pollfd reader = {.fd = STDOUT_FILENO};
+    const int64_t until_ms = clock_steady_ms() + 1000LL * o->timeout_s;
+    int unread = 0;
+    if (fflush(stdout) != 0 || ferror(stdout))
+        return false;
+    for (bool waits = S_ISFIFO(mode); waits;) {
+        waits = poll(&reader, 1, PIPE_POLL_MS) != 1 && clock_steady_ms() < until_ms;
+        waits &= ioctl(STDOUT_FILENO, FIONREAD, &unread) == 0 && unread > 0;
+    }
+    return unread == 0 && (!S_ISREG(mode) || fsync(STDOUT_FILENO) == 0);
+}
+
+static enum ctl_exit keys_print(const struct options *o, const json_t *export)
+{
+    struct err_detail e;
+    struct stat out;
+    ctl_data_print(o, export);
+    if (fstat(STDOUT_FILENO, &out) != 0 || !output_has_arrived(o, out.st_mode))
+        return ctl_fail(o, ERR_IO, "cannot write to standard output", "the keys are NOT saved; repeat the command");
+    if (json_is_false(json_object_get(export, "complete")))
+        return CTL_FAILED;
+    const int rc =
+        S_ISCHR(out.st_mode) && json_is_false(json_object_get(export, "saved"))
+            ? err_set(&e, ERR_IO,
+                      "the keys are not saved yet. Redirect the output to a file, or copy it to a safe place "
+                      "and run: mailctl storage key confirm %s",
+                      json_get_text(export, "key"))
+            : key_confirm(o, export, &e);
+    return rc ? ctl_fail(o, rc, e.text, NULL) : CTL_OK;
+}
+
+enum ctl_exit key_export_run(const struct options *o)
+{
+    struct admin_answer a = {0};
+    enum ctl_exit code = step(o, "storage key export", NULL, &a);
+    code = code ? code : keys_print(o, a.data);
+    admin_answer_close(&a);
+    return code;
+}
+
+/* The caller closes *a in any case. */
+static int key_export(const struct options *o, int fd, const char *path, struct admin_answer *a, struct err_detail *e)
+{
+    int error = 0, rc = connection_ask_once(o, o->timeout_s, "storage key export", NULL, a, e);
+    if (rc == 0 && a->kind != ADMIN_OK)
+        rc = err_set(e, a->code, "%s", a->text);
+    else if (rc == 0 && json_is_false(json_object_get(a->data, "complete"))) /* a node of 0.7.0 does not say */
+        rc = err_set(e, ERR_UNAVAILABLE, "this node has lost its quorum, so it may lack the newest keys");
+    if (rc == 0 && (error = file_write_all(fd, json_get_slice(a->data, "text"))) == 0)
+        error = fsync(fd) ? errno : file_sync_parent(path);
     return error ? err_set(e, ERR_IO, "%s: %s", path, strerror(error)) : rc;
 }
 
@@ -56,7 +120,7 @@ static bool is_inside(const char *path, const char *folder)
     return folder && realpath(path, a) && realpath(folder, b) && strncmp(a, b, strlen(b)) == 0 && a[strlen(b)] == '/';
 }
 
-/* The file is created first, because the cluster takes an export for a saved key. A trial removes it again. */
+/* A trial removes the file again. One that has the keys stays, because a confirmation that fails may still take effect. */
 static int key_save(const struct options *o, const char *path, bool is_trial, struct err_detail *e)
 {
     const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -64,14 +128,18 @@ static int key_save(const struct options *o, const char *path, bool is_trial, st
         return err_set(e, errno == EEXIST ? ERR_EXISTS : ERR_IO,
                        "%s: %s. Give --key-to a new file, or omit it if the keys are saved%s", path, strerror(errno),
                        json_get_string(o->args, "folder") ? " (--encrypt then encrypts an unencrypted directory)" : "");
+    struct admin_answer a = {0};
     int rc = 0;
     if (is_inside(path, json_get_string(o->args, "folder")))
         rc = err_set(e, ERR_INVALID, "%s: the keys must not be stored inside the backup that they protect", path);
     else if (!is_trial)
-        rc = key_export(o, fd, path, e);
+        rc = key_export(o, fd, path, &a, e);
     close(fd);
     if (is_trial || rc)
         unlink(path);
+    else
+        rc = key_confirm(o, a.data, e);
+    admin_answer_close(&a);
     return rc;
 }
 

@@ -7,6 +7,9 @@
 /* `backup set`: sets the bucket, saves the storage keys and changes the schedule. */
 enum ctl_exit backup_set_run(const struct options *o);
 
+/* `storage key export`: prints the keys, and tells the cluster once they are saved. */
+enum ctl_exit key_export_run(const struct options *o);
+
 /* Before `backup run`: saves the storage keys in the file that --key-to names, if any. */
 int backup_key_save(struct options *o, struct err_detail *e);
 

@@ -148,7 +148,7 @@ static const struct command commands[] = {
     {"sieve put", .run = ctl_sieve_put},
     {"sieve test", .run = ctl_sieve_test},
     {"status", .exit = status_exit},
-    {"storage key export", .notes_to_stderr = true},
+    {"storage key export", .run = key_export_run, .notes_to_stderr = true},
     {"upgrade finalize", .always_previews = true},
     {"user export", .work = user_export_run},
     {"user import", .dialog = apply_file},

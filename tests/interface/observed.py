@@ -20,6 +20,7 @@ import time
 from declared import each
 from support import s3_memory
 from support.cluster import free_base
+from support.faulty_imap import FaultyImap
 from support.ldap import BASE, SERVICE, SERVICE_PASSWORD, Slapd
 
 TIMEOUT_S = 60
@@ -250,7 +251,10 @@ def accounts(s):
     s.ctl("domain old-server example.org old.example.org --tls verify")
     s.ctl("domain old-server example.org none")
     s.ctl(f"migration check example.org URL --user {ANN} --password-stdin", 1, text="secret\n", URL=f"imap://{s.nodes[0].closed}")
-    s.ctl(f"migration start example.org --user {ANN}")
+    source = FaultyImap({"INBOX": {}})
+    s.ctl(f"migration start example.org URL --user {ANN} --interval 1 --password-stdin", text="secret\n", URL=source.url)
+    source.stop()
+    s.ctl(f"migration start example.org --user {ANN}", UNAVAILABLE, "the source is down")
     s.ctl("migration status example.org", 1, until=lambda status: status["failed"])
     s.ctl("migration left-behind example.org")
     s.ctl(f"migration log example.org --user {ANN}")
@@ -321,6 +325,7 @@ def storage(s):
         for line in ("storage test", "storage key rotate", "storage compact", "storage claim --yes", "storage on", "storage off",
                      "storage status", "storage usage", "storage test --packs"):
             s.ctl(line)
+        s.ctl("storage key confirm KEY", KEY=(s.ctl("storage key export") or {}).get("key", ""))
         s.ctl("settings set backup.every_hours 0")
         s.ctl("storage backup set --endpoint URL --region here --bucket mail --access-key key", text="secret\n", URL=url)
         for line in ("run", "list", "verify", f"restore --user {ANN}", "status", "resume --yes", "remove --yes"):

@@ -391,7 +391,7 @@ def cluster_lost(operator):
 
 def encrypted_backup_restored(operator):
     m = operator.machines["mail1"]
-    m.feed("mailctl backup /var/lib/merlion-backup/encrypted --encrypt && mailctl storage key export > /root/storage.key", "")
+    m.feed("mailctl storage key export > /root/storage.key && mailctl backup /var/lib/merlion-backup/encrypted", "")
     m.feed("systemctl stop maild && maild reset --yes", "")
     *said, code = m.output("merlion-setup --restore --endpoint http://127.0.0.1:9000 --bucket backup; echo $?")
     check(code == "1" and "from a bucket requires --key-file" in " ".join(said), f"a restore from a bucket without keys: {said}")

@@ -7,6 +7,8 @@
 #include "node/transfer/backup/directory_run.h"
 #include "node/transfer/backup/drill.h"
 #include "node/transfer/backup/encryption.h"
+#include "node/mailbox/objectstore/storage.h"
+#include "protocol/admin/result.h"
 
 /* ---- on the job's thread ---- */
 
@@ -24,9 +26,7 @@ static void protection_notes(struct flow *f, const struct backup_order *o)
         flow_note(f, json_sprintf("Anyone who can read %s can read all mail: encrypt off-site copies.", folder));
     if (d.is_encrypted && d.has_plain_points)
         flow_note(f, json_sprintf(BACKUP_PLAIN_LEFT ".", folder));
-    if (d.is_encrypted && backup_key_is_unexported(f->services, true))
-        flow_note(f, json_string(BACKUP_KEY_ADVICE));
-    else if (d.is_encrypted)
+    if (d.is_encrypted && !backup_key_is_unexported(f->services, true))
         flow_note(f, json_sprintf("The backup is encrypted. A restore needs %s, so keep a copy outside the cluster.",
                                   flow_arg(f, "key_to") ? flow_arg(f, "key_to") : "the storage keys"));
     if (o->no_keys && !flow_flag(f, "no_keys"))
@@ -74,6 +74,12 @@ static void bucket_work(struct flow *f)
 static void run_work(struct flow *f)
 {
     (f->destination.folder ? directory_work : bucket_work)(f);
+    const bool is_encrypted = json_get_bool(f->answer, "encrypted");
+    if (is_encrypted && !storage_key_ids(f->services->storage).saved)
+        admin_incomplete(f->answer, json_string("The backup cannot be restored until its key is saved outside the "
+                                                "cluster. Run: mailctl storage key export > FILE"));
+    else if (is_encrypted && backup_key_is_unexported(f->services, true))
+        flow_note(f, json_string(BACKUP_KEY_ADVICE));
     if (f->status || !flow_flag(f, "drill"))
         return;
     const struct drill_order o = {.destination = f->destination, .scratch = f->scratch};
@@ -195,7 +201,7 @@ static void points(struct admin_call *c)
 #define BACKUP_DIRECTORY_ARGS \
     {"keep", ADMIN_COUNT, .help = "keep only this many of the directory's newest restore points (default: all)"}, \
     {"key_to", ADMIN_STRING, .help = "first save the storage keys in this new file, which only its owner can read; implies --encrypt"}, \
-    {"encrypt", ADMIN_BOOL, .help = "encrypt a directory that is unencrypted so far, or start a new one before the keys are saved"}, \
+    {"encrypt", ADMIN_BOOL, .help = "encrypt a directory that is unencrypted so far, with keys that are already saved"}, \
     {"plain", ADMIN_BOOL, .help = "leave the directory unencrypted: anyone who can read it can read all mail and secrets"}, \
     {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets from the directory, from now on"}
 #define BACKUP_RUN_COLUMNS(state) \
@@ -217,6 +223,7 @@ ADMIN_OPERATION(backup_run, 1252, run_synced,
              "resumes when it is repeated. A backup to the bucket that is under way elsewhere is stopped.\n\n"
              "Each run checks that all files are still there, and reads a share of them (`backup.verify_days`). It warns "
              "about what is missing or corrupt, and writes that again for the new restore point.\n\n"
+             "The exit status is 1 if the restore point lacks mail (LOST), or if its key is not saved. The point is still written and shown.\n\n"
              "A directory must be empty or hold an earlier backup, and maild and mailctl must both see it. maild's user must be able to write "
              "to it.\n\n"
              "A new directory is encrypted with the storage keys, which a restore needs. It is refused until they are saved, with "

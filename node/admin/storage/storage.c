@@ -123,6 +123,9 @@ static int compact_edit(void *arg, struct storage_change *change, struct err_det
     change->rewrite = true;
     if (change->present.bucket.n == 0)
         return storage_command_no_bucket(c, e);
+    const struct storage_key_ids ids = storage_key_ids(c->services->storage);
+    if (ids.saved && ids.saved != ids.newest)
+        return err_set(e, ERR_CONFLICT, "the newest key is not used until it is saved: run mailctl storage key export");
     if (change->enabled)
         return 0;
     c->hint = "to keep mail in the bucket, run: mailctl storage on";

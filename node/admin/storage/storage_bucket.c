@@ -6,6 +6,7 @@
 #include "node/core/cluster/sealed.h"
 #include "node/mailbox/objectstore/probe.h"
 #include "node/mailbox/objectstore/relocation.h"
+#include "protocol/admin/result.h"
 
 void storage_quirks_note(struct storage_command *c, const struct storage_config *config, const struct bucket_probe *p)
 {
@@ -243,7 +244,7 @@ static void set_answer(struct setup *s)
     json_object_set_new(c->answer, "enabled", json_boolean(s->enabled));
     /* A pack may have been placed between the check and the commit. */
     if (relocation_check(&s->relocation, &why) == ERR_NOTFOUND)
-        storage_command_note(c, "WARNING: copy the newest packs from the previous bucket now: %s", why.text);
+        admin_incomplete(c->answer, json_sprintf("Copy the newest packs from the previous bucket now: %s", why.text));
     if (s->relocation.damaged)
         storage_command_note(
             c, "WARNING: packs that are reported as damaged were not checked. See: mailctl storage status");

@@ -385,12 +385,13 @@ const struct problem_kind problem_kinds[] = {
      .command = "journalctl -u maild -g 'calendar job delayed'",
      .runbook = "guide/calendars.md#invitations"},
     {.code = PROBLEM_BACKUP_FAILING,
-     .says = "has no complete new backup in the bucket",
-     .advice = "Earlier restore points are intact, and a failed backup is retried every 10 minutes. Remove the cause, "
-               "which `mailctl backup status` shows, then run `mailctl backup run`.",
-     .command = "mailctl storage backup status",
+     .says = "has no complete new backup",
+     .advice =
+         "Earlier restore points are intact, and a failed backup to the bucket is retried every 10 minutes. Remove "
+         "the cause, which `mailctl backup status` shows, then back up again.",
+     .command = "mailctl backup status",
      .fix = "mailctl backup run",
-     .runbook = "runbooks/backup-and-restore.md#back-up-to-a-bucket"},
+     .runbook = "runbooks/backup-and-restore.md#monitor-and-verify-backups"},
     {.code = PROBLEM_BACKUP_PAUSED,
      .says = "has paused the backups to the bucket",
      .advice = "Another cluster may use the same backup. If it is permanently gone, run `mailctl backup "
@@ -409,9 +410,9 @@ const struct problem_kind problem_kinds[] = {
      .fix = "mailctl backup drill",
      .runbook = "runbooks/backup-and-restore.md#damage"},
     {.code = PROBLEM_BACKUP_KEY,
-     .says = "has a key for backups that was never exported",
-     .advice = "If all nodes are lost, a restore needs the storage keys, including the newest one. Run `mailctl "
-               "storage key export`, and keep its output outside the cluster.",
+     .says = "has a storage key that is not saved",
+     .advice = "A restore needs the storage keys, and a rotated key is not used until it is saved. Run `mailctl "
+               "storage key export > FILE`, and keep that file outside the cluster.",
      .command = "mailctl storage key export --help",
      .fix = "mailctl storage key export",
      .runbook = "guide/object-storage.md#keys"},

@@ -1,5 +1,6 @@
 #include "node/mailbox/objectstore/storage.h"
 
+#include "node/core/backup/bucket_state.h"
 #include "node/core/cluster/writes.h"
 
 enum { CONFLICT_TRIES = 5, JOBS_MAX = 16 };
@@ -23,6 +24,7 @@ struct storage {
     struct client *client;
     struct bytes *sealed_keys; /* what `keys` was opened from */
     struct storage_keys keys;
+    uint32_t saved; /* as in struct storage_key_ids */
 };
 
 static void client_unref(struct client **c)
@@ -145,6 +147,8 @@ static int keys_load(struct storage *st, struct err_detail *e)
 {
     struct store_view *v;
     struct store_tiering t;
+    struct slice hex;
+    uint8_t id[sizeof st->saved];
     int rc = view_open(st, &v, &t, e);
     if (rc)
         return rc;
@@ -153,6 +157,9 @@ static int keys_load(struct storage *st, struct err_detail *e)
         rc = storage_keys_open(t.keys, st->services->replication, &st->keys, e);
         st->sealed_keys = rc ? NULL : bytes_copy(t.keys);
     }
+    const bool is_saved = store_setting_get(v, SLICE_LITERAL(BACKUP_KEY_EXPORTED), &hex) == 0 &&
+                          hex_decode(hex, id, sizeof id) == 0 && storage_keys_have(&st->keys, get_be32(id));
+    st->saved = is_saved ? get_be32(id) : 0;
     store_view_close(&v);
     return rc;
 }
@@ -161,9 +168,23 @@ static int key_get(void *arg, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], struct
 {
     struct storage *st = arg;
     pthread_mutex_lock(&st->lock);
-    const int rc = keys_load(st, e) ? ERR_UNAVAILABLE : storage_keys_find(&st->keys, id, key_r, e);
+    int rc = keys_load(st, e);
+    *id = *id ? *id : st->saved;
+    rc = rc ? ERR_UNAVAILABLE : storage_keys_find(&st->keys, id, key_r, e);
     pthread_mutex_unlock(&st->lock);
     return rc;
+}
+
+struct storage_key_ids storage_key_ids(struct storage *st)
+{
+    struct storage_key_ids ids = {};
+    if (!st)
+        return ids;
+    pthread_mutex_lock(&st->lock);
+    if (keys_load(st, NULL) == 0 && st->keys.n)
+        ids = (struct storage_key_ids){st->keys.keys[st->keys.n - 1].id, st->saved};
+    pthread_mutex_unlock(&st->lock);
+    return ids;
 }
 
 int storage_keys_get(struct storage *st, struct storage_keys *k_r, struct err_detail *e)

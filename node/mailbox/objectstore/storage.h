@@ -20,6 +20,12 @@ void storage_free(struct storage **st);
 /* Valid until storage_free. The bucket's functions return ERR_UNAVAILABLE while none is configured. */
 const struct cold_access *storage_access(struct storage *st);
 
+/* New packs and backups are encrypted with `saved`, the newest key of which the operator has a copy. Only while there is none, they
+ * are encrypted with `newest`. 0: the cluster has no such key, or this node cannot decrypt it. st may be NULL. */
+struct storage_key_ids {
+    uint32_t newest, saved;
+};
+struct storage_key_ids storage_key_ids(struct storage *st);
 /* A copy of the keys, which may be none. Errors as storage_keys_open. */
 int storage_keys_get(struct storage *st, struct storage_keys *k_r, struct err_detail *e);
 /* The same, but first creates a key if the cluster has none. Blocks for a majority then. */

@@ -1,5 +1,6 @@
 /* Sealed form: u8 version, then sealed as a whole: u32 id and the key, for each.
- * Text form: "merlion-key-ID-KEY-CHECK" in hexadecimal, where CHECK is the start of the SHA-256 of id and key. */
+ * Text form: "merlion-key-ID-KEY-CHECK" in hexadecimal, where CHECK is the start of the SHA-256 of id and key. A comment before
+ * them has "key-count=N". It is not at the end, so that a file that was cut differs from one of an earlier release. */
 #include "node/mailbox/objectstore/storage_keys.h"
 
 #include "base/file.h"
@@ -13,6 +14,7 @@
 
 #define SEAL_NAME SLICE_LITERAL("storage.keys")
 #define MARK "merlion-key-"
+#define COUNT_MARK "key-count="
 
 enum {
     VERSION = 1,
@@ -34,6 +36,11 @@ static const struct storage_key *key_find(const struct storage_keys *k, uint32_t
         if (k->keys[i].id == id)
             return &k->keys[i];
     return NULL;
+}
+
+bool storage_keys_have(const struct storage_keys *k, uint32_t id)
+{
+    return key_find(k, id) != NULL;
 }
 
 int storage_keys_add(struct storage_keys *k, struct err_detail *e)
@@ -144,8 +151,10 @@ void storage_keys_format(const struct storage_keys *k, struct buf *out)
     uint8_t checked[CHECKED_SIZE];
     char hex[2 * COLD_KEY_SIZE + 1];
     buf_reserve(out, (size_t)(k->n + 2) * 3 * TOKEN_SIZE);
-    buf_append_str(out, "# Merlion storage keys, oldest first. They decrypt cold mail and backups.\n"
-                        "# Keep this file secret, and outside the cluster and its bucket.\n");
+    buf_printf(out,
+               "# Merlion storage keys, oldest first (" COUNT_MARK "%u). They decrypt cold mail and backups.\n"
+               "# Keep this file secret, and outside the cluster and its bucket.\n",
+               k->n);
     for (unsigned i = 0; i < k->n; i++) {
         put_be32(checked, k->keys[i].id);
         memcpy(checked + ID_SIZE, k->keys[i].key, COLD_KEY_SIZE);
@@ -197,7 +206,8 @@ static int token_add(struct slice text, unsigned line, struct storage_keys *k, s
 int storage_keys_parse(struct slice text, struct storage_keys *k_r, struct err_detail *e)
 {
     struct buf narrow = {0};
-    unsigned line = 1;
+    unsigned line = 1, count_line = 0;
+    uint64_t missing = 0; /* of the keys that count_line announces */
     int rc = 0;
     k_r->n = 0;
     buf_reserve(&narrow, text.n);
@@ -206,10 +216,24 @@ int storage_keys_parse(struct slice text, struct storage_keys *k_r, struct err_d
             buf_append_byte(&narrow, text.p[i]);
     for (struct slice rest = buf_slice(&narrow); rest.n && rc == 0; rest = slice_from(rest, 1)) {
         line += rest.p[0] == '\n';
-        if (slice_istarts(rest, SLICE_LITERAL(MARK)))
+        if (slice_istarts(rest, SLICE_LITERAL(MARK))) {
             rc = token_add(slice_from(rest, strlen(MARK)), line, k_r, e);
+            missing -= missing > 0;
+        } else if (slice_istarts(rest, SLICE_LITERAL(COUNT_MARK))) {
+            const struct slice count = slice_from(rest, strlen(COUNT_MARK));
+            if (missing)
+                break;
+            missing = 1; /* if the number itself was cut */
+            (void)slice_u64(slice_first(count, slice_find(count, ')')), UINT32_MAX, &missing);
+            count_line = line;
+        }
     }
     buf_wipe(&narrow);
+    if (rc == 0 && missing)
+        rc = err_set(e, ERR_INVALID,
+                     "the file was cut: it has fewer keys than line %u announces. Use a complete copy, or if there is "
+                     "none, delete that line to use the keys that are left",
+                     count_line);
     if (rc == 0 && k_r->n == 0)
         rc = err_set(e, ERR_INVALID, "no storage key found: expected the output of mailctl storage key export");
     if (rc)

@@ -22,6 +22,7 @@ struct storage_keys {
 };
 void storage_keys_wipe(struct storage_keys *k);
 
+bool storage_keys_have(const struct storage_keys *k, uint32_t id);
 /* Appends a random key. ERR_TOOBIG. */
 int storage_keys_add(struct storage_keys *k, struct err_detail *e);
 /* Appends the keys of `more`, in their order. One that k already has moves to the end. ERR_TOOBIG, or ERR_INVALID if two
@@ -39,10 +40,11 @@ int storage_keys_open(struct slice sealed, struct replication *r, struct storage
 /* The same with the keys of a backup (replication_open_with). */
 int storage_keys_open_with(struct slice sealed, struct slice keys, struct storage_keys *k_r, struct err_detail *e);
 
-/* Appends a comment and one line for each key, with a checksum. The caller wipes out. */
+/* Appends a comment with the number of keys, and one line for each key, with a checksum. The caller wipes out. */
 void storage_keys_format(const struct storage_keys *k, struct buf *out);
 /* Finds the keys in a text, whatever surrounds them: it may have been mailed, retyped, saved as UTF-16, or put together
- * from several exports. ERR_INVALID: there is none, or one is damaged. */
+ * from several exports. ERR_INVALID: there is none, one is damaged, or an export has fewer than it announces. Those of releases
+ * before 0.9.0 announce no number. */
 int storage_keys_parse(struct slice text, struct storage_keys *k_r, struct err_detail *e);
 /* The same of a file, whose name is then part of an error's text. Blocks. */
 int storage_keys_read_file(const char *path, struct storage_keys *k_r, struct err_detail *e);

@@ -2,34 +2,8 @@
 #include "node/transfer/backup/encryption.h"
 
 #include "base/json.h"
-#include "node/core/backup/bucket_state.h"
 #include "node/mailbox/objectstore/storage.h"
 #include "node/transfer/backup/records.h"
-
-/* The id of the newest key at the last export; 0 if there was none. */
-static uint32_t exported_key(const struct services *s)
-{
-    struct store_view *v;
-    struct slice hex;
-    uint8_t id[sizeof(uint32_t)];
-    if (store_view_open(s->store, &v) != 0)
-        return 0;
-    const bool found =
-        store_setting_get(v, SLICE_LITERAL(BACKUP_KEY_EXPORTED), &hex) == 0 && hex_decode(hex, id, sizeof id) == 0;
-    store_view_close(&v);
-    return found ? get_be32(id) : 0;
-}
-
-/* 0 if the cluster has none, or this node cannot decrypt it. */
-static uint32_t newest_key(const struct services *s)
-{
-    const struct cold_access *access = s->storage ? storage_access(s->storage) : nullptr;
-    uint8_t key[COLD_KEY_SIZE];
-    uint32_t id = 0;
-    const bool found = access && access->key(access->arg, &id, key, nullptr) == 0;
-    mem_wipe(key, sizeof key);
-    return found ? id : 0;
-}
 
 bool backup_key_is_unexported(const struct services *s, bool has_bucket)
 {
@@ -38,8 +12,8 @@ bool backup_key_is_unexported(const struct services *s, bool has_bucket)
     for (size_t i = 0; i < json_array_size(all); i++)
         is_used |= json_get_bool(json_array_get(all, i), "encrypted");
     json_decref(all);
-    const uint32_t newest = is_used ? newest_key(s) : 0;
-    return newest && newest != exported_key(s);
+    const struct storage_key_ids ids = storage_key_ids(s->storage);
+    return (is_used || ids.saved) && ids.newest != ids.saved;
 }
 
 int backup_directory_key(void *arg, uint32_t *id, uint8_t key_r[BACKUP_KEY_SIZE], struct err_detail *e)
@@ -47,11 +21,6 @@ int backup_directory_key(void *arg, uint32_t *id, uint8_t key_r[BACKUP_KEY_SIZE]
     const struct services *s = arg;
     const struct cold_access *access = storage_access(s->storage);
     struct err_detail why = {};
-    uint32_t exported = *id ? 0 : exported_key(s);
-    if (exported && access->key(access->arg, &exported, key_r, nullptr) == 0) {
-        *id = exported;
-        return 0;
-    }
     const int rc = access->key(access->arg, id, key_r, &why);
     return rc ? err_set(e, rc, "%s. Add it with mailctl storage key import --key-file FILE", why.text) : 0;
 }
@@ -65,21 +34,13 @@ int backup_encryption_choose(struct services *s, const struct backup_directory *
         return 0;
     if (!s->storage)
         return err_set(e, ERR_CONFLICT, "only a member of a cluster can encrypt a backup: add --plain");
-    const bool may_export_later = o->encrypt && !found->is_plain;
     o->encrypt = true;
-    if (found->is_encrypted)
+    const struct storage_key_ids ids = storage_key_ids(s->storage);
+    if (found->is_encrypted || (ids.saved && ids.saved == ids.newest))
         return 0;
-    const uint32_t newest = newest_key(s);
-    if (newest && newest == exported_key(s))
-        return 0;
-    if (!may_export_later)
-        return err_set(e, ERR_CONFLICT,
-                       "the key that would encrypt this backup is not saved yet, and no restore works without it. Add "
-                       "--key-to FILE, and keep that file outside the cluster. For an unencrypted backup, use --plain");
-    struct storage_keys keys;
-    const int rc = storage_keys_ensure(s->storage, &keys, e);
-    storage_keys_wipe(&keys);
-    return rc;
+    return err_set(e, ERR_CONFLICT,
+                   "the key that would encrypt this backup is not saved yet, and no restore works without it. Add "
+                   "--key-to FILE, and keep that file outside the cluster. For an unencrypted backup, use --plain");
 }
 
 /* The records outlast the directories, so only a look at the disk shows that one has been deleted. */

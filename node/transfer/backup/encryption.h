@@ -5,15 +5,14 @@
 #include "node/core/background/job.h"
 #include "node/transfer/backup/out.h"
 
-#define BACKUP_KEY_ADVICE "WARNING: backups need the newest storage key. Save it: mailctl storage key export"
+#define BACKUP_KEY_ADVICE "WARNING: the newest storage key is not saved. Run: mailctl storage key export > FILE"
 #define BACKUP_PLAIN_LEFT                                                                                              \
     "%s/" BACKUP_BEFORE_ENCRYPTION                                                                                     \
     " has the earlier restore points, which are NOT encrypted. Delete it when you no longer need them"
 
-/* Is a bucket or an encrypted directory in use, and was the newest storage key never exported? */
+/* Is the newest storage key not saved, although a backup needs it, or a rotation waits for that? */
 bool backup_key_is_unexported(const struct services *s, bool has_bucket);
-/* As backup_place.key, with the services as `arg`. It encrypts with the newest key that was exported, if there is one: a key
- * that only the cluster has would make all restore points unreadable once the cluster is lost. */
+/* As backup_place.key, with the services as `arg`. */
 [[nodiscard]] int backup_directory_key(void *arg, uint32_t *id, uint8_t key_r[BACKUP_KEY_SIZE], struct err_detail *e);
 
 /* Before a run into a directory that holds `found`: turns the operator's wish in o->encrypt and o->plain into what the run is to do.

@@ -38,8 +38,8 @@ void node_place_directory(struct services *s, const char *dir, const struct back
                                .watch = *watch,
                                .announce_ms = clock_steady_ms() + ANNOUNCE_AFTER_MS};
     if (s->storage) {
-        p_r->place.key = dir ? backup_directory_key : storage_access(s->storage)->key;
-        p_r->place.key_arg = dir ? s : storage_access(s->storage)->arg;
+        p_r->place.key = backup_directory_key;
+        p_r->place.key_arg = s;
     }
 }
 

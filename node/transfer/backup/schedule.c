@@ -245,7 +245,7 @@ static void problems_add(const struct services *s, const struct bucket_state *st
                             json_get_string(damage, "text"));
     json_decref(damage);
     if (backup_key_is_unexported(s, buf_len(&st->bucket) && !st->paused))
-        member_problems_add(problems, PROBLEM_BACKUP_KEY, "backups need a storage key that was never exported");
+        member_problems_add(problems, PROBLEM_BACKUP_KEY, "the newest storage key is not saved");
     backup_records_problems(s, buf_len(&st->bucket) > 0, problems);
 }
 
@@ -265,6 +265,8 @@ static int bucket_tick(struct background_job *job)
     const bool due = st.next_ms && !st.alive && st.next_ms <= replication_trusted_ms(b->services->replication);
     if (json_get_string(st.failure, "error")) /* also on an earlier leader */
         err_set(&job->work_error, 0, "the last backup failed: %s", json_get_text(st.failure, "error"));
+    else if (json_get_int(st.result, "lost"))
+        err_set(&job->work_error, 0, "the last backup lacks mail: see mailctl backup status");
     bucket_state_close(&st);
     return due && !jobs_busy(b->jobs) ? run_start(b->jobs, &b->backup, job, work, done) : BACKGROUND_IDLE;
 }

@@ -54,6 +54,7 @@ EXPECTED = {
     "token add": ("", {"name": "?"}), "token set": ("", {"name": "none"}), "token remove": ("", {"name": "none"}),
     "apply": ("", {"text": "?"}), "export": ("", {}),
 
+    "storage key confirm": ("", {"key": "0"}),
     **{f"storage {verb}": ("", {}) for verb in ("status", "set", "test", "on", "off", "remove", "compact", "claim", "key export",
                                                 "key import", "key rotate", "backup status", "backup set", "backup resume",
                                                 "backup remove", "usage")},

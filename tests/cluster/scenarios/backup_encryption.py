@@ -1,10 +1,12 @@
 """Backup directories are encrypted once the key is saved, and the previous release's plain ones continue until the operator chooses."""
 import glob
 import os
+import shlex
 import shutil
 import subprocess
 
-from support import upgrading
+from support import s3_memory, upgrading
+from support.api import Api
 from support.cluster import check, wait_for
 from support.mail import Imap
 from support.mailboxes import counts, message
@@ -40,19 +42,41 @@ def names_user(folder, user):
     return subprocess.run(["grep", "-rqF", user, folder]).returncode == 0
 
 
+def unsaved_exports(node):
+    """None of these may count as a saved key."""
+    export = shlex.join([os.path.join(node.cluster.build, "mailctl"), "--socket", node.admin, "storage", "key", "export"])
+    for target in ">/dev/full", ">/dev/null", ">&-", "| sleep 1", "--json >/dev/null":
+        r = subprocess.run(["bash", "-o", "pipefail", "-c", f"{export} {target}"], capture_output=True, text=True)
+        check(r.returncode == 1 and "saved" in r.stderr, f"export {target}: {r}")
+    api = Api.with_token(node, "--role", "administrator")
+    for _ in range(2):
+        exported = api.call("storage key export")
+        check(exported["complete"] and not exported["saved"], "an export counts as saved")
+    older = exported["text"].splitlines()[2].split("-")[2]
+    check(api.refused("storage key confirm", key=older).status == 409, "an older key is taken for the newest")
+
+
+def bucket_without_a_saved_key(t):
+    node = t.cluster(nodes=1).nodes[0]
+    node.ctl("settings", "set", "backup.every_hours", "0")
+    with s3_memory.endpoint() as url:
+        node.ctl("backup", "set", "--endpoint", url, "--region", "here", "--bucket", "backup", "--access-key", "key", text="secret\n")
+        refused(node, 1, "until its key is saved", "run")
+        key_save(node)
+        node.ctl("backup", "run")
+    node.stop()
+
+
 def new_directory(t):
     cluster = t.cluster(nodes=1)
     node, user = cluster.nodes[0], one_message(cluster)
     folder, key_file = t.folder("new"), os.path.join(cluster.dir, "storage.key")
-    for words in [folder], ["run", folder, "--keep", "14"], [folder, "--no-keys"]:
+    for words in [folder], ["run", folder, "--keep", "14"], [folder, "--no-keys"], [folder, "--encrypt"]:
         refused(node, REFUSED, "--key-to FILE", *words)
     refused(node, USAGE, "inside the backup", folder, "--key-to", os.path.join(folder, "key"))
     refused(node, USAGE, "cannot be combined", folder, "--plain", "--key-to", key_file)
     check(not os.listdir(folder) and not os.path.exists(key_file), "a refused backup has left files")
 
-    check(backup(node, t.folder("early"), "--encrypt")["encrypted"], "--encrypt needs a saved key")
-    wait_reports(node, KEY_PROBLEM)
-    refused(node, REFUSED, "--key-to FILE", folder)
     result = ask(node, "backup", "run", folder, "--key-to", key_file, "--drill")
     check(result["encrypted"] and result["drill"]["passed"] and key_file in str(result["notes"]), result)
     check(os.stat(key_file).st_mode & 0o777 == 0o600 and not names_user(folder, user), "the key or the backup can be read")
@@ -63,6 +87,7 @@ def new_directory(t):
     node.ctl("storage", "key", "rotate")
     node.ctl("cluster", "renew")
     wait_reports(node, KEY_PROBLEM)
+    unsaved_exports(node)
     refused(node, REFUSED, "--key-to FILE", t.folder("later"))
     backup(node, folder)
     node = restored_node(cluster, folder)  # with the file from before the rotation
@@ -116,4 +141,5 @@ def plain_directories(t):
 
 def run(t):
     new_directory(t)
+    bucket_without_a_saved_key(t)
     plain_directories(t)

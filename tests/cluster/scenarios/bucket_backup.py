@@ -94,8 +94,11 @@ class Scenario:
         self.t.say("the first backup was completed after its leader was killed")
 
     def schedule(self):
+        saved = s3.storage_status(self.node)["key"]
         self.node.ctl("storage", "key", "rotate")
         self.wait_problem("backup-key-not-exported")
+        self.backup("run")
+        check(self.bucket.get("backup-catalog.0")[4:8][::-1].hex() == saved, "the backup needs a key that is not saved")
         self.node.ctl("storage", "key", "export")  # the file keeps the old key alone
         self.wait_problem("backup-key-not-exported", present=False)
         self.set("backup.keep", "2")
@@ -182,7 +185,6 @@ class Scenario:
     def directory(self):
         path = os.path.join(self.t.dir, "encrypted")
         self.node.ctl("backup", path, "--encrypt")
-        self.node.ctl("storage", "key", "export")  # a directory uses the rotated key only from now on
         again = json.loads(self.node.ctl("backup", path, "--json").stdout)
         check(again["encrypted"] and again["added"] == 0, f"the second run: {again}")
         self.node.ctl("backup", "verify", path)

@@ -27,6 +27,7 @@ class Scenario:
         self.clocks = clocks_give(t, self.cluster)
         self.node.ctl("settings", "set", "queue.hosts", f"later.example 127.0.0.1:{sink.port}")
         self.node.ctl("settings", "set", "queue.schedule", "1s")
+        self.node.ctl("storage", "key", "export")
         self.node.ctl("storage", "backup", "set", "--endpoint", bucket_url, "--region", "here", "--bucket", "backup",
                       "--access-key", "key", text="secret\n")
         self.point = self.next_point(None)

@@ -305,9 +305,9 @@ class Scenario:
         for name, value in ("backup.cold_mail", "refer"), ("backup.every_hours", "0"):
             first.ctl("settings", "set", name, value, "--yes")
         first.ctl("storage", "backup", "set", *self.backups.options(), text=self.backups.secret_key)
-        check(json.loads(first.ctl("storage", "backup", "run", "--json").stdout)["cold"], "the backup refers to no cold mail")
         with open(self.key_file, "w") as f:
             f.write(first.ctl("storage", "key", "export").stdout)
+        check(json.loads(first.ctl("storage", "backup", "run", "--json").stdout)["cold"], "the backup refers to no cold mail")
         for node in self.cluster.nodes:
             destroy(node)
         self.restore(first)

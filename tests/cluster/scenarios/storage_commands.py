@@ -127,8 +127,10 @@ def tls(w):
 def keys(w):
     first = w.node.ctl("storage", "key", "export").stdout
     rotated = w.ask("key", "rotate")
+    w.fails(REFUSED, "not used until it is saved", "compact")
     both = w.ask("key", "export")["text"]
-    check(rotated["keys"] == 2 and both.startswith(first) and rotated["key"] in both.splitlines()[-1], rotated)
+    w.fails(USAGE, "was cut", "key", "import", "--key-file", "-", text="".join(both.splitlines(True)[:-1]))
+    check(rotated["keys"] == 2 and both.splitlines()[1:3] == first.splitlines()[1:] and rotated["key"] in both.splitlines()[-1], rotated)
     check(w.ask("key", "import", "--key-file", "-", text=first.replace("\n", "\r\n")) == rotated, "an import changes the key in use")
     w.fails(USAGE, "line 3: the key is incomplete", "key", "import", "--key-file", "-", text=first[:-3])
     w.fails(USAGE, "--key-file is required", "key", "import")
@@ -241,9 +243,9 @@ def recovery_without_the_new_key(t):
     check(not leader.ctl("storage", "key", "export").stderr, "an export with a quorum warns")
     check(OLD_KEY in survivor.ctl("storage", "status").stdout, "storage status does not report the old key")
     quorum_lost_during_backup_set(t, survivor, leader)
-    alone = survivor.ctl("storage", "key", "export")
-    check(alone.stdout == exported and "newer keys may be missing" in alone.stderr, f"an export without a quorum: {alone.stderr}")
-    check(json.loads(survivor.ctl("storage", "key", "export", "--json").stdout)["complete"] is False, "it is called complete")
+    alone = survivor.ctl("storage", "key", "export", ok=False)
+    check(alone.returncode == 1 and alone.stdout == exported and "newer keys may be missing" in alone.stderr, f"an export without a quorum: {alone.stderr}")
+    check(json.loads(survivor.ctl("storage", "key", "export", "--json", ok=False).stdout)["complete"] is False, "it is called complete")
     check("could not confirm" in survivor.ctl("storage", "status", "--json").stdout, "storage status without a quorum does not warn")
     survivor.stop()
     check(seal.read_bytes() != old, "the renewal made no key")
@@ -266,12 +268,13 @@ def incomplete_exports(t):
         check(r.returncode == 1 and "cannot write to standard output" in r.stderr, f"to a full disk: {r}")
     reader, writer = os.pipe()
     os.close(reader)
-    r = subprocess.run(export, stdout=writer, restore_signals=False)  # SIGPIPE stays ignored, as under systemd
+    for words, code in ([*export[:3], "user", "list", "--json"], 0), (export, 1):
+        r = subprocess.run(words, stdout=writer, stderr=subprocess.PIPE, restore_signals=False)  # SIGPIPE stays ignored, as under systemd
+        check(r.returncode == code, f"to a reader that has gone: {r}")
     os.close(writer)
-    check(r.returncode == 0, "a reader that has gone counts as a failure")
 
     def is_complete(node):
-        return json.loads(node.ctl("storage", "key", "export", "--json").stdout)["complete"]
+        return json.loads(node.ctl("storage", "key", "export", "--json", ok=False).stdout)["complete"]
     check(all(is_complete(node) for node in cluster.nodes), "the export of a healthy node is called incomplete")
     leader.ctl("node", "role", spare.name, "spare")
     wait_for(lambda: not is_complete(spare), 60, "the export of a spare is called complete")

@@ -172,6 +172,7 @@ def outage(t, bucket_url):
     modseqs_offset(t, sites.cluster)  # the rule compares MODSEQs with log indexes
     sites.spread()
     sites.set("backup.every_hours", "0")
+    sites.leader.ctl("storage", "key", "export")
     sites.leader.ctl("storage", "backup", "set", "--endpoint", bucket_url, "--region", "here", "--bucket", "backup", "--access-key", "key",
                      text="secret\n")
     sites.require_two()

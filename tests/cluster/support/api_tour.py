@@ -39,8 +39,8 @@ def migration(api, domain):
     source = {"domain": domain, "from": f"imap://127.0.0.1:{closed_port(api)}", "password": PASSWORD}
     api.call("migration check", **source)
     api.call("migration cancel", domain=domain)
-    api.call("migration start", interval=60, **source)
-    check(api.call("migration status", domain=domain, search="a", state="failed")["interval"] == 60, "the interval is not stored")
+    check(api.refused("migration start", **source).status == 404, "a job starts with untested credentials")
+    api.call("migration check", **source)
     api.call("migration cutover", domain=domain, all=True)
     api.call("migration report", domain=domain, background=True)
     api.call("migration finish", domain=domain)
@@ -48,7 +48,8 @@ def migration(api, domain):
 
 def left_behind(api, domain, user):
     source = FaultyImap({"INBOX": {1: "no"}})
-    api.call("migration start", domain=domain, password=PASSWORD, **{"from": source.url})
+    api.call("migration start", domain=domain, password=PASSWORD, interval=60, **{"from": source.url})
+    check(api.call("migration status", domain=domain, search="a", state="failed")["interval"] == 60, "the interval is not stored")
     listed = wait_for(lambda: api.call("migration left-behind", domain=domain)["id"], 60, "nothing is left behind", every=0.5)
     api.call("migration accept", domain=domain, id=listed)
     api.call("migration log", domain=domain, user=[user])
@@ -266,7 +267,8 @@ def storage(api):
         api.call("storage set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")
         check(api.call("storage test")["passed"] and api.call("status")["storage"]["region"] == "here", "the bucket is not in use")
         api.call("storage key import", key=api.call("storage key export")["text"])
-        for verb in ("key rotate", "compact", "claim", "off", "on", "status", "usage", "remove", "status"):
+        api.call("storage key confirm", key=api.call("storage key rotate")["key"])
+        for verb in ("compact", "claim", "off", "on", "status", "usage", "remove", "status"):
             api.call(f"storage {verb}")
         api.call("settings set", name="backup.every_hours", value="0")
         api.call("storage backup set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")

@@ -117,6 +117,28 @@ static void test_damaged_keys_are_refused(void **state)
     assert_int_equal(storage_keys_parse(SLICE_LITERAL(KEY_HEAD "\n" KEY), &k, NULL), ERR_INVALID);
 }
 
+static void test_an_export_that_was_cut_is_refused(void **)
+{
+    struct storage_keys k = {};
+    struct buf text = {};
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(storage_keys_add(&k, nullptr), 0);
+    storage_keys_format(&k, &text);
+    const size_t size = buf_len(&text), line = sizeof KEY;
+    storage_keys_format(&k, &text);
+    const struct slice twice = buf_slice(&text);
+    for (size_t n = 0; n < size - 1; n++)
+        assert_int_equal(storage_keys_parse(slice_first(twice, n), &k, nullptr), ERR_INVALID);
+    assert_int_equal(storage_keys_parse(slice_first(twice, size - 1), &k, nullptr), 0);
+    assert_int_equal(storage_keys_parse(twice, &k, nullptr), 0);
+    assert_int_equal(storage_keys_parse(slice_first(twice, 2 * size - line), &k, nullptr), ERR_INVALID);
+    buf_truncate(&text, size - line);
+    buf_append_str(&text, "(key-count=1)\n" KEY);
+    assert_int_equal(storage_keys_parse(buf_slice(&text), &k, nullptr), ERR_INVALID);
+    buf_close(&text);
+    one_key_check(SLICE_LITERAL("# Merlion storage keys, oldest first. They decrypt cold mail and backups.\n" KEY));
+}
+
 static void test_a_full_set_is_exported_and_merged(void **state)
 {
     struct storage_keys all = {0};
@@ -149,6 +171,7 @@ int main(void)
         cmocka_unit_test(test_the_stored_form),
         cmocka_unit_test(test_keys_survive_editors_and_mail),
         cmocka_unit_test(test_damaged_keys_are_refused),
+        cmocka_unit_test(test_an_export_that_was_cut_is_refused),
         cmocka_unit_test(test_a_full_set_is_exported_and_merged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

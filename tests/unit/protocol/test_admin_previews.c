@@ -38,7 +38,7 @@ static const char *const harmless[] = {
     "calendar link add", "calendar link remove",
     "sieve activate", "sieve deactivate", "sieve delete", "user forward", "user vacation",
     "storage compact", "storage off", "storage on", "storage remove", "storage set", "storage test",
-    "storage key export", "storage key import", "storage key rotate",
+    "storage key confirm", "storage key export", "storage key import", "storage key rotate",
     "undelete", "undelete list", "undelete matching",
     "user add", "user app-password add", "user hold", "user invite", "user name", "user reinstate", "user unlock",
     "user secured restore",
