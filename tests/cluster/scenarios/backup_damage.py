@@ -219,7 +219,7 @@ def subfolders(b, place):
     b.ask(*words, "--to", "To")
     wanted = {top + name: count for top in ("P", "To") for name, count in (("", 1), ("/a", 1), ("/a/b", 1), ("/empty", 0))}
     check(counts() == wanted, f"restored: {counts()}")
-    check([line.split()[-1].strip(b'"') for line, _ in imap.do('LSUB "" P*')] == [b"P/empty"], "the subscriptions differ")
+    check([line[0].split()[-1].strip(b'"') for line in imap.do('LSUB "" P*')] == [b"P/empty"], "the subscriptions differ")
     imap.logout()
 
 

@@ -62,12 +62,12 @@ def held(node, api, user):
     """What a legal hold retains is in the download and in `mailctl user export`, apart from the live mail."""
     def exported(directory):
         found = {}
-        for path in pathlib.Path(directory).glob("legal-hold/**/*.*"):
+        for path in filter(pathlib.Path.is_file, pathlib.Path(directory).glob("legal-hold/**/*")):
             found.setdefault(str(path.parent.relative_to(directory)), []).append(path.read_bytes())
         return {name: sorted(texts) for name, texts in found.items()}
 
-    def downloaded(client):
-        return {name: texts for name, texts in contents(client.call("user download", address=user)).items() if "legal-hold" in name}
+    def downloaded():
+        return {name: texts for name, texts in contents(api.call("user download", address=user)).items() if "legal-hold" in name}
     client, dav = Imap(node, user), Dav(node, user)
     texts = sorted(message("deal", size) for size in (0, 500000, 1000))
     client.do("CREATE Deals/..x")
@@ -82,14 +82,14 @@ def held(node, api, user):
     client.select("Sent")
     client.do(r"STORE 1 +FLAGS (\Deleted)")
     client.do("CLOSE")
-    check(not downloaded(api), "deleted mail is exported without a hold")
+    check(not downloaded(), "deleted mail is exported without a hold")
     node.ctl("user", "hold", user)
     for path, text in (dav.calendar + "s.ics", event("s", summary="Signing")), (dav.contacts + "b.vcf", card("b", "Broker")):
         dav.put(path, text).ok()
         dav.delete(path).ok()
     client.do("DELETE Deals/..x")
     client.logout()
-    found = downloaded(api)
+    found = downloaded()
     wanted = {"legal-hold/mail/Deals/%2E.x": sorted(texts * 32), "legal-hold/mail/Sent": texts[:1], "legal-hold": found["legal-hold"]}
     check(found == wanted, f"the archive has { {name: len(texts) for name, texts in found.items()} }")
     items = b"".join(found["legal-hold"])
@@ -104,7 +104,7 @@ def held(node, api, user):
     node.ctl("role", "grant", user, "domain-administrator", "--domain", "other.example", "--yes")
     own = Api(node)
     own.login(user, PASSWORD)
-    check(not downloaded(own), "the user's own download reveals the hold")
+    check("not below yours" in str(own.refused("user download", address=user)), "the user's own download reveals the hold")
 
 
 @contextlib.contextmanager

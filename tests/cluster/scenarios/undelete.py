@@ -75,7 +75,7 @@ def subfolders(node, user):
     c = Imap(node, user)
 
     def listed(command, top):
-        return {line.split()[-1].decode().strip('"') for line, _ in c.do(f'{command} "" {top}*')}
+        return {line[0].split()[-1].decode().strip('"') for line in c.do(f'{command} "" {top}*')}
     full, empty = ["Work", "Work/Marina/2026", "Workshop", "Plans/Jurong"], ["Work/Marina", "Work/Empty", "Work/Quiet", "Plans", "Void"]
     for name in sorted(full + empty):
         c.do(f"CREATE {name}")
