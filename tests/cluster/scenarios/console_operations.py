@@ -1,6 +1,7 @@
 """The console's screens for operating a cluster, in Chromium: health with drain and leader transfer, the queue, message trace, search
 and purge, Junk and sender lists, deleted mail, backups, restore and download, and the audit log. Subjects and remote replies contain
 markup, which must stay text."""
+import contextlib
 import email
 import json
 import os
@@ -8,6 +9,7 @@ import re
 import shutil
 import zipfile
 
+from support.api import Api
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, Smtp
@@ -348,6 +350,27 @@ def purge_before_finalize(t):
     page.end()
 
 
+def partly_done(page, cluster, user):
+    """Without one node, mailctl, the API, the console and the audit log all say that its sessions may be left."""
+    node = cluster.nodes[0]
+    cluster.nodes[1].kill()
+    wait_for(lambda: node.ctl("user", "unlock", user, ok=False).returncode == 0, 30, "no leader is elected")
+    with contextlib.closing(Imap(node, user)):
+        page.open(f"{origin(node)}/admin/#/users/{user}/sessions")
+        page.see("are not listed")
+        page.click("button", "Disconnect all")
+        page.click("button", "Disconnect", within=f"Disconnect the mail clients of {user}?")
+        page.see("may still be open")
+        page.see_no("Disconnected the mail clients")
+    page.click("button", "Close")
+    page.see("No mail client is connected")
+    check(Api.with_token(node).partly("session kick", who=user)["silent"] == [cluster.nodes[1].name], "the body is not the result")
+    r = node.ctl("session", "kick", user, ok=False)
+    check(r.returncode == 1 and "may still be open" in r.stderr and cluster.nodes[1].name in r.stdout, r)
+    outcomes = [row["outcome"] for row in ask(node, "audit", user)["commands"] if row["command"].startswith("session kick")]
+    check(outcomes == ["partly done"] * 3, outcomes)
+
+
 def run(t):
     purge_before_finalize(t)
     cluster = t.cluster()
@@ -368,8 +391,9 @@ def run(t):
     open_screen(page, "Health")
     page.see("Clients connected")
     page.audit("health")
-    for other in cluster.nodes[1:]:
-        other.kill()
+    partly_done(page, cluster, users[1])
+    open_screen(page, "Health")
+    cluster.nodes[2].kill()
     page.see("No quorum: mail service is down")
     page.reload()
     page.see("No quorum: mail service is down")

@@ -6,6 +6,7 @@ import re
 from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
+from support.mailctl import partly
 from support.queue_world import World
 
 ANN, AMY, BOB = "ann@a.example", "amy@a.example", "bob@b.example"
@@ -101,8 +102,8 @@ def waiting_copies(w):
     w.ctl("user", "remove", leaver, "--yes")
     check(sorted("has room" in r["reply"] for r in w.queue()) == [False, True, True], w.queue())
     w.ctl("user", "hold", ANN)
-    said = json.loads(w.ctl("queue", "cancel", "--all", "--yes", "--json").stdout)
-    check((said["messages"], said["skipped"]) == (2, 1) and "legal hold" in said["notes"][0], said)
+    said = partly(w, "queue", "cancel", "--all", "--yes")
+    check((said["messages"], said["skipped"]) == (2, 1) and "legal hold" in said["incomplete"][0], said)
     problem = a.refused("queue cancel", ids=[str(r["id"]) for r in w.queue()])
     check(problem.status == 403 and [r["recipients"] for r in w.queue()] == [[ANN]], f"{problem} {w.queue()}")
     w.ctl("user", "release", ANN, "--yes")

@@ -94,7 +94,7 @@ def refusals(t, node, ann, bob, held):
             f"user leave {ann} --hand-to {nobody}", f"user rename {ann} {bob}", f"user rename {ann} ann@nowhere.example",
             f"user release {nobody}", f"user retention {ann} many", f"user protocols {nobody} --imap off",
             f"user networks {ann} --all nonsense", f"user app-password remove {ann} Phone", f"user credentials revoke {nobody}",
-            "user totp policy nowhere.example all", f"user app-password policy {nobody} required", f"share create {ann}",
+            "user totp policy nowhere.example all", f"user app-password policy {nobody} required", f"share create {ann} {bob}",
             f"domain rename {DOMAIN} example.org", "domain alias remove nowhere.example", "domain suspend nowhere.example",
             "domain limit nowhere.example --quota 5G", f"domain move {DOMAIN} --to nowhere", f"directory remove {DOMAIN}",
             f"directory sync {DOMAIN}", f"directory set {DOMAIN} --base dc=example", f"oidc remove {DOMAIN}",

@@ -102,7 +102,7 @@ def links_of_tokens(node):
     programs["last"] = Api(node, logged_in(node, maker).call("token add", name="last", program=True)["token"])
     secret = link("last")
     node.ctl("role", "revoke", maker)
-    Api.with_token(node, "--role", "helpdesk").call("user credentials revoke", address=maker)
+    Api.with_token(node, "--role", "helpdesk").partly("user credentials revoke", address=maker)
     expect(secret, 404, "a revocation that leaves the token")
     secret = link("last")
     node.ctl("user", "remove", maker, "--yes")
