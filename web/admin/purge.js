@@ -13,6 +13,7 @@ import { allRows, twoLines } from "./shared.js";
 /** @typedef {Api.Row<"phishing list", "reports">} Report */
 
 const ROWS_MAX = 200;
+const kindOf = (/** @type {Api.Remarks} */ result) => result.incomplete ? "warning" : "good";
 
 /**
  * @param {Api.Remarks} result
@@ -69,7 +70,7 @@ export const purgeScreen = {
     /** @returns {Promise<void>} */
     const undo = async (/** @type {Api.Args<"undelete matching">} */ criteria) => {
       const undone = await call("undelete matching", criteria, { onProgress() {} });
-      fill(results, notice(undone.incomplete ? "warning" : "good", h("p", { role: "status" }, `Restored ${count(undone.restored, "message")}.`)), warningsOf(undone));
+      fill(results, notice(kindOf(undone), h("p", { role: "status" }, `Restored ${count(undone.restored, "message")}.`)), warningsOf(undone));
       void past.reload();
     };
     const past = loaded(() => pastPurges(undo));
@@ -79,7 +80,7 @@ export const purgeScreen = {
         return;
       // Until the upgrade is finalized, the ID is a range of the log, which needs the criteria.
       const which = { ...(result.purge?.includes("-") && criteria), since: undefined, purge: result.purge };
-      fill(results, warningsOf(result), notice(result.incomplete ? "warning" : "good", h("p", { role: "status" }, `Purged ${count(result.purged, "message")}.`),
+      fill(results, warningsOf(result), notice(kindOf(result), h("p", { role: "status" }, `Purged ${count(result.purged, "message")}.`),
         result.purge && button("Undo", () => undo(which), { small: true })));
       void past.reload();
     };

@@ -29,6 +29,14 @@ def purge(node):
     return ask(node, "mail", "purge", "--subject", "invoice", "--yes")["purge"]
 
 
+def expunge_all(node, user):
+    imap = Imap(node, user)
+    imap.select("INBOX")
+    imap.do(r"STORE 1:* +FLAGS (\Deleted)")
+    imap.do("EXPUNGE")
+    imap.logout()
+
+
 def undo(node, purge_id, *options):
     return ask(node, "undelete", "matching", "--purge", purge_id, "--subject", "invoice", *options)
 
@@ -46,11 +54,8 @@ class Scenario:
         self.neighbor = b.add_users(1, "there.example")[-1]
         deliver(self.b, self.neighbor)
         self.purges = purge(self.a), purge(self.b)
-        imap = Imap(self.a, self.user)
-        imap.do(r"APPEND INBOX (\Deleted) {}", b"Subject: reminder\r\n\r\n")
-        imap.select("INBOX")
-        imap.do("EXPUNGE")
-        imap.logout()
+        deliver(self.a, self.user)
+        expunge_all(self.a, self.user)
         pairing.pair(a, b, direct=True)
         self.a.ctl("domain", "move", DOMAIN, "--to", "b", "--yes", "--no-switch")
         self.a.ctl("domain", "move", "cancel", DOMAIN)
@@ -67,7 +72,7 @@ class Scenario:
             check("former" in self.b.ctl(verb, what, "--json").stdout and "former" not in seen(), f"{verb}: {seen()}")
 
     def undo_spares_arrived_mail(self):
-        result = ask(self.b, "undelete", "matching", "--purge", "1-", "--subject", "reminder")  # a range, as before format 8
+        result = ask(self.b, "undelete", "matching", "--purge", "1-", "--subject", "invoice")  # a range, as before format 8
         check(result["restored"] == 0 and "--domain" in result["notes"][0], result)
         check(undo(self.b, self.purges[1])["restored"] == 1, "the target's purge cannot be undone by itself")
         check(undo(self.b, self.purges[0])["restored"] == 1, "the source's purge cannot be undone")
@@ -84,7 +89,7 @@ class Scenario:
         folder, _, _ = backup_point(self.b, self.t.folder("backup"))
         deliver(self.b, self.user)
         point = backup_point(self.b, folder)
-        purge(self.b)
+        expunge_all(self.b, self.user)
         self.b.ctl("restore", *point, "--user", self.user)
         for words in ("restore", *point), ("recover", "--lead"):
             messages, before = inbox(self.b, self.user)

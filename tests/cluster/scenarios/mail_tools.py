@@ -194,7 +194,7 @@ def phishing(t, cluster, users):
     check(ask(node, "mail", "purge", *criteria, "--yes")["messages"] == 0, "a second run finds mail")
     check(undo(cluster.nodes[1], result["undo"]) == len(users) - 2, "the undo command restores other mail than the purge removed")
     check(found(node, *criteria) == [(user, "INBOX") for user in users if user not in (unretained, own)], "after the undo")
-    check(ask(node, "undelete", "matching", "--deleted-since", "2h", "--text", "immediately")["restored"] == 0, "--deleted-since undoes a purge")
+    check(ask(node, "undelete", "matching", "--deleted-since", "2h", "--text", "immediately")["restored"] == 0, "purged mail returns")
     first, = ask(node, "mail", "purge", "list")["purges"]
     check(own in first["criteria"] and ask(node, "undelete", "matching", "--purge", first["purge"])["restored"] == 1, first)
     wait_for(lambda: any(s["step"] == "deleted" and " by " in s["what"] for s in ask(node, "trace", "<phish@example.net>")["steps"]),
@@ -226,6 +226,9 @@ def leader_dies(t, cluster, user):
     was_running = purge.is_alive()
     purge.join()
     check(results and results[0]["purged"] == len(uids) and c.status("Bulk")["MESSAGES"] == total // 4, f"the purge: {results}")
+    node.ctl("user", "hold", user)
+    rows = ask(node, "mail", "search", "--user", user, "--text", "offer")["mail"]
+    check(len(rows) == total and sorted(row["uid"] for row in rows if "held" in row) == uids, f"with held mail: {len(rows)} rows")
     check(undo(node, results[0]["undo"]) == len(uids) and c.status("Bulk")["MESSAGES"] == total, "the undo of a large purge")
     c.logout()
     leader.start()
