@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 
+from support.api import Api
 from support.clock import Clock
 from support.cluster import PASSWORD, check, wait_for
 from support.faulty_imap import FaultyImap, text_of
@@ -24,6 +25,7 @@ DECLARATION = re.compile(r"(?:With (--[a-z-]+), it|It) deletes .+?\. (?:`mailctl
 ARGUMENTS = {
     "backup run": "{folder}/backup --plain --keep 1",
     "calendar import": f"{{folder}}/script --user {ANN} --overwrite",
+    "cluster confirm-time": "",
     "contacts import": f"{{folder}}/script --user {ANN} --overwrite",
     "node remove": "lost --force",
     "node replace": "lost new 127.0.0.1:1 --force",
@@ -33,7 +35,7 @@ ARGUMENTS = {
     "share create": f"{ANN} {ANN} --convert",
     "sieve delete": f"{ANN} rules",
     "sieve put": f"{ANN} rules {{folder}}/script",
-    "token remove": "robot",
+    "token remove": "personal",
     "user app-password remove": f"{ANN} phone",
     "user leave": f"{ANN} --cancel-meetings",
     "user passwd": f"{ANN} --password-stdin",
@@ -62,15 +64,20 @@ def final_ones_ask(t, node, operations):
         f.write("keep;\n")
     add_user(node, "ann")
     for words in (f"sieve put {ANN} rules {folder}/script", f"user app-password add {ANN} phone", f"user hold {ANN}",
-                  f"role grant {ANN} administrator", "token add robot"):
+                  f"role grant {ANN} administrator"):
         node.ctl(*words.split())
-    before = state(node)
+    console = Api(node)
+    console.login(ANN, PASSWORD)
+    console.call("token add", name="personal")
+    before, silent = state(node), []
     for command, (option, _, example) in operations.items():
         arguments = shlex.split(ARGUMENTS.get(command, example).format(folder=folder))
         check(not option or option in arguments, f"{command}: its arguments lack {option}")
         answer = f"{PASSWORD}-new\nno" if "--password-stdin" in arguments else "no"
         status, shown = at_terminal(node, answer, *command.split(), *arguments)
-        check(status == CANCELED and "That cannot be undone." in shown and "[y/N]" in shown, f"{command} {arguments}: {status}: {shown}")
+        if not (status == CANCELED and "That cannot be undone." in shown and "[y/N]" in shown):
+            silent.append(f"{command} {arguments}: {status}: {shown}")
+    check(not silent, "\n".join(silent))
     check(state(node) == before, "an operation has run although the answer was no")
 
 
