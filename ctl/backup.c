@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "base/json.h"
 #include "ctl/connection.h"
+#include "ctl/preview.h"
 #include "ctl/run.h"
 
 #include <dirent.h>
@@ -146,6 +147,9 @@ static int key_save(const struct options *o, const char *path, bool is_trial, st
 int backup_key_save(struct options *o, struct err_detail *e)
 {
     const char *path = json_get_string(o->args, "key_to");
+    const int rc = preview_confirm(o, NULL, e);
+    if (rc)
+        return rc;
     return path && !json_get_bool(o->args, "plain") ? key_save(o, path, false, e) : 0; /* the node refuses both */
 }
 
