@@ -22,9 +22,9 @@ class World:
         self.ctl("domain", "add", DOMAIN)
         self.other = self.user("other")
 
-    def user(self, name, script=None):
+    def user(self, name, script=None, *options):
         address = f"{name}@{DOMAIN}"
-        self.ctl("user", "add", address, "--password-stdin", text=PASSWORD + "\n")
+        self.ctl("user", "add", address, "--password-stdin", *options, text=PASSWORD + "\n")
         if script:
             self.ctl("sieve", "put", address, "main", "-", "--activate", text=script)
         return address
@@ -43,7 +43,7 @@ class World:
 
     def inbox(self, user):
         imap = Imap(self.node, user)
-        texts = [text for _, text in imap.fetch_all("INBOX")[1]]
+        texts = [text for _, text in imap.fetch_all("INBOX")[1] if b"Subject: Your mailbox is" not in text]
         imap.logout()
         return sorted(re.search(rb"^Subject: (.*)\r$", text, re.M).group(1).decode() for text in texts)
 
@@ -57,10 +57,10 @@ class World:
     def retained(self, user, *options):
         return {row["subject"]: row["reason"] for row in ask(self.node, "undelete", "list", user, *options)["mail"]}
 
-    def seen_by(self, user):
+    def seen_by(self, user, **options):
         api = Api(self.node)
         api.login(user, PASSWORD)
-        return sorted(row["subject"] for row in api.call("undelete list", user=user)["mail"])
+        return sorted(row["subject"] for row in api.call("undelete list", user=user, **options)["mail"])
 
     def problems(self):
         return [p for p in self.node.cluster.status()["problems"] if p.startswith("journal.to")]
@@ -86,6 +86,7 @@ def filters(w):
     equal(w.retained(ann), {"deleted": "deleted", **discarded})
     equal(w.retained(ann, "--discarded"), discarded)
     equal(w.seen_by(ann), ["deleted", "drop", "drop large", "refuse among others"])
+    equal(w.seen_by(ann, discarded=False), ["deleted"])
     check("--discarded" in " ".join(ask(w.node, "undelete", ann)["notes"]), "undelete does not say what it left out")
     equal(w.inbox(ann), ["deleted"])
     w.ctl("undelete", ann, "--message", "<drop@submit>")
@@ -107,8 +108,7 @@ def blocks(w):
 
 
 def flood(w):
-    cy = w.user("cy", RULES)
-    w.ctl("user", "quota", cy, "40K")
+    cy = w.user("cy", RULES, "--quota", "40K")
     for round_ in "first", "second":
         w.send(round_, cy)
         w.expunge(cy)
