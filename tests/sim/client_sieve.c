@@ -162,6 +162,7 @@ static void send_draw(struct client *c, struct effects_draw *e)
     e->send.vacation = e->send.keep_on_failure ? NULL : key_draw(&e->vacation);
     if (sim_chance(300000)) {
         e->remote = client_enqueue(c, &e->inner);
+        e->send.by_operator = true; /* the model's queue does not hold the redirects of a user who is locked later */
         for (size_t l = 0; l < QUEUE_ENTRY_LEGS;
              l++) /* the model's queue has no account whose mail may fail silently */
             for (size_t i = 0; i < QUEUE_ENTRY_RECIPIENTS; i++)
