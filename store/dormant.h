@@ -8,6 +8,8 @@
  * The record is an attribute of the alias's domain, so it follows a rename and goes with the domain. It does not move to another
  * cluster, because it names places outside the domain.
  *
+ * The record of a removed user (store/removed_users.h) is an attribute of the account, and returns or ends with it.
+ *
  * A place that loses an entry gets a stamp, an attribute of its owner. A command that replaces the place's value removes the stamp,
  * and one that edits the value keeps it. A reference returns only to a place that still has the stamp that it recorded. */
 #ifndef STORE_DORMANT_H
@@ -20,7 +22,8 @@
 enum { STORE_FORMAT_DORMANT = 6, DORMANT_DAYS = 90 };
 
 #define DORMANT_PREFIX "dormant"
-#define DORMANT_ATTRIBUTE "dormant/"             /* and the local part */
+#define DORMANT_ATTRIBUTE "dormant/" /* and the local part */
+#define DORMANT_USER_ATTRIBUTE "dormant-references"
 #define DORMANT_STAMP_ATTRIBUTE "dormant-stamp/" /* and place_id */
 
 /* The numbers are stored. */

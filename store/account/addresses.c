@@ -6,12 +6,15 @@
 #include "store/apply/address_release.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/ownership_state.h"
+#include "store/apply/removal_state.h"
 #include "store/hidden.h"
 
 #include <stdio.h>
 
-static void drop(struct store *s, struct account *a)
+void account_address_end(struct store *s, struct account *a)
 {
+    if (account_removed(s, a->id))
+        return;
     domain_users_remove(s, a->r.address);
     address_release(s, a->r.address);
     if (account_is_writable(s, a->id) && !account_hidden(s, a->id)) /* otherwise only a copy goes */
@@ -114,7 +117,7 @@ static const struct part_stream stream = {.dump = dump, .load = load};
 ACCOUNT_PART(addresses,
     .usage = NOTHING("small and bounded"),
     .check = NOTHING("checked with the account's mail"),
-    .drop = drop,
+    .drop = account_address_end,
     .purge = NOTHING("the sweep of store/removal.h does it"),
     .hold = NOTHING("not mail"),
     .rename = address_move,

@@ -3,6 +3,7 @@
 #include "store/account/part.h"
 #include "store/account/stream.h"
 #include "store/apply/dav_state.h"
+#include "store/apply/removal_state.h"
 #include "store/check/scrub_dav.h"
 
 static void usage(const struct usage_source *source, struct account_usage *sum)
@@ -10,14 +11,15 @@ static void usage(const struct usage_source *source, struct account_usage *sum)
     sum->bytes += source->record->dav_bytes;
 }
 
-static void received_drop(struct store *s, uint64_t owner, uint64_t collection, uint64_t grantee)
+bool dav_received_drop(struct store *s, uint64_t owner, uint64_t collection, uint64_t grantee)
 {
     struct account *a = batch_account(s, owner);
     if (!dav_grant_drop(s, owner, collection, grantee) || !a)
-        return;
+        return false;
     struct dav_edit e = dav_edit_begin(s, a);
     e.head.grants--;
     dav_edit_end(&e);
+    return true;
 }
 
 static bool purge(struct store *s, uint64_t account, unsigned *left)
@@ -30,7 +32,7 @@ static bool purge(struct store *s, uint64_t account, unsigned *left)
         if (key.p[8] == DAV_ROW_GRANT)
             dav_grant_drop(s, account, key_dav_number(key, 0), key_dav_number(key, 1));
         else if (key.p[8] == DAV_ROW_RECEIVED)
-            received_drop(s, key_dav_number(key, 0), key_dav_number(key, 1), account);
+            (void)dav_received_drop(s, key_dav_number(key, 0), key_dav_number(key, 1), account);
         else
             batch_del(s, TABLE_DAV, key);
     }

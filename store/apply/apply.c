@@ -5,7 +5,7 @@
 #include "store/apply/dav_state.h"
 #include "store/apply/handover_state.h"
 #include "store/apply/ownership_state.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
 #include "store/apply/submission_state.h"
 #include "store/apply/tiering_state.h"
@@ -14,6 +14,7 @@
 #include "store/queue.h"
 #include "store/apply/mirror_state.h"
 #include "store/mirror.h"
+#include "store/safe_defaults.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,6 +32,7 @@ static const struct {
     OP(USER_ADD, op_user_add),
     OP(USER_SET, op_user_set),
     OP(USER_REMOVE, op_user_remove),
+    OP_SINCE(USER_REINSTATE, op_user_reinstate, STORE_FORMAT_SAFE_DEFAULTS),
     OP(ALIAS_ADD, op_alias_add),
     OP(ALIAS_REMOVE, op_alias_remove),
     OP(MEMBER_SET, op_member_set),
@@ -183,6 +185,8 @@ static void run(struct store *s, const Merlion__Command *c, Merlion__Result *r)
     size_t op = (size_t)c->op_case;
     if (s->st.format < STORE_FORMAT_SIEVE)
         sieve_fields_ignore(c);
+    s->hides_removed = op != MERLION__COMMAND__OP_UPKEEP && op != MERLION__COMMAND__OP_USER_REMOVE &&
+                       op != MERLION__COMMAND__OP_USER_REINSTATE;
     if (!known(s, op))
         op_refuse(r, ERR_VERSION, "unknown command");
     else if (c->term && c->term != s->term && s->st.format >= STORE_FORMAT_MIGRATION)
@@ -193,6 +197,7 @@ static void run(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         ops[op].run(s, c, r);
     email_command_end(s, c, r);
     schedule_command_end(s, c, r);
+    s->hides_removed = false;
     quota_look(s);
     if (r->status && op < sizeof ops / sizeof *ops && ops[op].name)
         log_event(LOG_DEBUG, "command refused", LOG_S("op", ops[op].name), LOG_E("status", r->status),

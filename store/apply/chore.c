@@ -347,9 +347,14 @@ static const struct upkeep_step {
     bool (*run)(struct store *s);
     bool (*run_with_result)(struct store *s, Merlion__Result *r); /* instead of `run` */
 } steps[] = {
-    {7, .run = sieve_keys_purge}, {3, .run_with_result = domain_rename_step}, {3, .run = removal_step},
-    {7, .run = audit_prune},      {5, .run_with_result = email_upkeep},       {4, .run = dav_upkeep},
+    {7, .run = sieve_keys_purge},
+    {3, .run_with_result = domain_rename_step},
+    {3, .run = removal_step},
+    {7, .run = audit_prune},
+    {5, .run_with_result = email_upkeep},
+    {4, .run = dav_upkeep},
     {6, .run = ownership_upkeep},
+    {6, .run = removed_user_expire},
 };
 
 enum { PERIOD_ANY, PERIOD_MAX = 7 };

@@ -2,7 +2,9 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
+#include "store/safe_defaults.h"
 #include "store/secured.h"
+#include "store/tables/address_history_schema.h"
 #include "store/tables/attribute_schema.h"
 #include "store/tables/text.h"
 
@@ -45,6 +47,12 @@ static struct home home_of(struct store *s, struct slice address)
     struct key k;
     const struct slice domain = own_domain(s, address);
     const bool is_here = domain_is_here(s, domain);
+    if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS) {
+        const struct account *user = is_here ? batch_account_find(s, address) : NULL;
+        const uint64_t account = user ? user->id : removal_account(s, address);
+        if (account)
+            return (struct home){owner_account(account), SLICE_LITERAL(DORMANT_USER_ATTRIBUTE)};
+    }
     const struct slice name = is_here ? dormant_attribute_name(&k, address)
                                       : key_domain_setting(&k, DORMANT_ATTRIBUTE, in_primary(s, address));
     return (struct home){is_here ? owner_domain(domain) : owner_cluster(), arena_copy(&s->command_arena, name)};
@@ -55,7 +63,8 @@ static bool record_load(struct store *s, struct slice address, struct dormant *d
     struct slice value;
     const struct home home = home_of(s, address);
     return s->st.format >= STORE_FORMAT_DORMANT && batch_attribute_get(s, home.owner, home.name, &value) &&
-           dormant_read(arena_copy(&s->command_arena, value), d_r) && !dormant_has_expired(d_r, s->st.time_ms);
+           dormant_read(arena_copy(&s->command_arena, value), d_r) &&
+           (home.owner.kind == OWNER_ACCOUNT || !dormant_has_expired(d_r, s->st.time_ms));
 }
 
 /* d: NULL removes it. added: a further reference. Returns the work. */
@@ -179,7 +188,12 @@ void dormant_begin(struct store *s, struct slice address, struct slice targets)
 {
     if (s->st.format < STORE_FORMAT_DORMANT)
         return;
-    const struct slice former = dormant_keys(batch_reader(s), &s->command_arena, address, targets);
+    uint8_t id[sizeof(uint64_t)];
+    const struct slice removed = removed_name_find(batch_reader(s), &s->command_arena, targets);
+    const uint64_t account = removed.n > 0 ? removal_account(s, removed) : 0;
+    put_le64(id, account); /* a removed user's address no longer leads to them */
+    const struct slice former =
+        account ? slice_make(id, sizeof id) : dormant_keys(batch_reader(s), &s->command_arena, address, targets);
     record_begin(s, address, targets.n > 0 ? &former : NULL);
 }
 
@@ -225,7 +239,7 @@ size_t dormant_end(struct store *s, struct slice address)
     if (!record_load(s, address, &d) || d.state != DORMANT_COLLECTING)
         return 0;
     d.state = DORMANT_WAITING;
-    const bool peers_may_have_some = address_changes_are_recorded(s) && home_of(s, address).owner.kind == OWNER_DOMAIN;
+    const bool peers_may_have_some = address_changes_are_recorded(s) && home_of(s, address).owner.kind != OWNER_CLUSTER;
     return record_save(s, address, d.references.n > 0 || peers_may_have_some ? &d : NULL, SLICE_LITERAL(""));
 }
 
@@ -241,7 +255,12 @@ bool dormant_wake(struct store *s, struct slice address, const struct slice *tar
     d.state = DORMANT_RETURNING;
     (void)record_save(s, address, &d, SLICE_LITERAL(""));
     batch_setting_put(s, key_domain_setting(&k, RETURNING_PREFIX, in_primary(s, address)), SLICE_LITERAL("1"));
-    address_change_record(s, ADDRESS_RETURNED, address, SLICE_LITERAL(""));
+    /* Paired clusters keep the references of the address's last owner. */
+    const struct account *user = batch_account_find(s, address);
+    if (!user || s->st.format < STORE_FORMAT_SAFE_DEFAULTS ||
+        address_history_get(batch_reader(s), address).holder ==
+            address_holder(batch_reader(s), user->id, user->r.created_ms))
+        address_change_record(s, ADDRESS_RETURNED, address, SLICE_LITERAL(""));
     return true;
 }
 
@@ -269,6 +288,11 @@ static bool reference_update(struct store *s, struct slice alias, struct dormant
     if (!slice_eq(own_domain(s, ascii_lower(&s->command_arena, r->address)), address_domain(alias)))
         r->address = arena_copy(&s->command_arena, address_at(&k, r->address, address_domain(alias)));
     r->address = address_renamed(s, r->address);
+    const struct attribute_owner home = home_of(s, alias).owner;
+    if (home.kind == OWNER_ACCOUNT &&
+        address_path_find(batch_reader(s), &s->command_arena, ascii_lower(&s->command_arena, r->address)).account !=
+            home.account)
+        r->address = alias; /* the user has come back under another address */
     struct slice named = in_primary(s, ascii_lower(&s->command_arena, r->address));
     return stamp_get(s, r->owner, place_id(r->place)) == r->stamp && named.n > 0 &&
            (slice_eq(named, alias) || !address_lookup(batch_reader(s), named, &value));
@@ -300,7 +324,7 @@ bool dormant_step(struct store *s, size_t left)
         struct slice targets;
         has_work = true;
         if (record_load(s, alias, &d) && d.state == DORMANT_RETURNING) {
-            const bool is_gone = domain_is_here(s, address_domain(alias)) &&
+            const bool is_gone = home_of(s, alias).owner.kind == OWNER_DOMAIN &&
                                  !alias_targets_get(s, batch_address_stored(s, alias), &targets);
             bool is_done = is_gone || references_return(s, alias, &d.references, &left);
             (void)record_save(s, alias, is_done ? NULL : &d, SLICE_LITERAL(""));

@@ -1,5 +1,6 @@
 /* The rows of table `global_id`. Applier thread. */
 #include "store/apply/global_id_state.h"
+#include "store/apply/removal_state.h"
 #include "store/apply/rename_state.h"
 
 enum { STORE_FORMAT_ID_SKIP = 7 };
@@ -15,7 +16,8 @@ bool id_account_is_free(struct store *s, uint64_t global)
 {
     uint64_t local = id_local(batch_reader(s), ID_ACCOUNT, 0, global);
     const bool is_unassigned = local >= s->st.next_account && local < LOCAL_ID_END;
-    return local && !batch_account(s, local) && (!is_unassigned || s->st.format >= STORE_FORMAT_ID_SKIP);
+    return local && !batch_account(s, local) && !account_removed(s, local) &&
+           (!is_unassigned || s->st.format >= STORE_FORMAT_ID_SKIP);
 }
 
 uint64_t id_account_assign(struct store *s)

@@ -1,6 +1,6 @@
 #include "store/apply/global_id_state.h"
 #include "store/apply/email_state.h"
-#include "store/apply/rename_state.h"
+#include "store/apply/removal_state.h"
 
 static unsigned slot(uint64_t id)
 {
@@ -54,7 +54,7 @@ static void account_keep(struct store *s, struct account *a)
     list_append(&s->accounts, &a->order);
 }
 
-struct account *batch_account(struct store *s, uint64_t id)
+static struct account *account_load(struct store *s, uint64_t id)
 {
     for (struct account *a = s->account_slot[slot(id)]; a; a = a->next)
         if (a->id == id)
@@ -77,6 +77,18 @@ struct account *batch_account(struct store *s, uint64_t id)
     return a;
 }
 
+struct account *batch_account(struct store *s, uint64_t id)
+{
+    struct account *a = account_load(s, id);
+    return a && s->hides_removed && address_is_of_removed_user(a->r.address) ? NULL : a;
+}
+
+bool account_removed(struct store *s, uint64_t account)
+{
+    const struct account *a = account_load(s, account);
+    return a && address_is_of_removed_user(a->r.address);
+}
+
 struct account *batch_account_find_any(struct store *s, struct slice address)
 {
     struct slice v;
@@ -94,7 +106,7 @@ bool account_hidden(struct store *s, uint64_t account)
 {
     struct key k;
     struct slice v;
-    return batch_get(s, TABLE_CHORE, key_chore(&k, CHORE_HIDDEN, account), &v);
+    return batch_get(s, TABLE_CHORE, key_chore(&k, CHORE_HIDDEN, account), &v) || account_removed(s, account);
 }
 
 struct account *batch_account_find(struct store *s, struct slice address)
@@ -138,14 +150,16 @@ static void record_drop(struct store *s, enum table t, uint64_t id)
 void batch_account_del(struct store *s, struct account *a)
 {
     struct key k;
-    batch_del(s, TABLE_ADDRESS, key_address(&k, a->r.address));
-    if (account_hidden(s, a->id))
-        chore_done(s, CHORE_HIDDEN, a->id);
+    if (!account_removed(s, a->id)) {
+        batch_del(s, TABLE_ADDRESS, key_address(&k, a->r.address));
+        if (account_hidden(s, a->id))
+            chore_done(s, CHORE_HIDDEN, a->id);
+        s->st.accounts--;
+    }
     record_drop(s, TABLE_ACCOUNT, a->id);
     record_drop(s, TABLE_USAGE, a->r.inbox);
     a->gone = true;
     a->dirty = a->usage_dirty = false;
-    s->st.accounts--;
 }
 
 static bool is_request(const struct request_id *a, const struct request_id *b)

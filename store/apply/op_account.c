@@ -266,6 +266,13 @@ void account_erase(struct store *s, struct account *a)
 
 void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
+    if (c->user_remove->removed && s->st.format >= STORE_FORMAT_SAFE_DEFAULTS) {
+        if (removed_user_erase(s, c->user_remove->removed))
+            r->id = c->user_remove->removed;
+        else
+            op_refuse(r, ERR_NOTFOUND, "no such removed user");
+        return;
+    }
     struct account *a = account_named(s, c->user_remove->address, r);
     const char *why;
     if (!a)
@@ -285,8 +292,12 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     r->id = a->id;
     a->barred = true;
     revocation_of_user(s, a);
-    account_erase(s, a);
-    migration_address_vacate(s, a->r.address);
-    address_change_record(s, ADDRESS_REMOVED, a->r.address, SLICE_LITERAL(""));
-    removal_begin(s, a->r.address);
+    const struct slice address = a->r.address;
+    const bool is_kept = !c->user_remove->erase && removed_user_is_kept(s, a);
+    (is_kept ? removed_user_keep : account_erase)(s, a);
+    migration_address_vacate(s, address);
+    if (is_kept) /* of an earlier alias, whose return would wake the user's references in paired clusters */
+        dormant_forget(s, address);
+    address_change_record(s, is_kept ? ADDRESS_DORMANT : ADDRESS_REMOVED, address, SLICE_LITERAL(""));
+    removal_user_begin(s, address, is_kept ? a->id : 0);
 }

@@ -195,8 +195,11 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
             references_end(s, address, arena_copy(&s->command_arena, old));
             address_release(s, address);
         }
+        /* An alias without targets now has a new owner, whose mail a returning user must not get. */
+        const bool was_empty =
+            s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && alias_targets_get(s, address, &old) && old.n == 0;
         alias_targets_put(s, address, buf_slice(&targets));
-        if (!c->alias_add->keep)
+        if (!c->alias_add->keep || was_empty)
             dormant_place_replaced(s, owner_alias(address), PLACE_TARGETS, SLICE_LITERAL(""));
         attributes_given_set(s, owner_alias(address), c->alias_add->attributes, c->alias_add->n_attributes);
         if (reassigns) {

@@ -2,6 +2,8 @@
 #include "store/apply/probe.h"
 #include "store/apply/removal_state.h"
 #include "store/conditions.h"
+#include "store/removed_users.h"
+#include "store/safe_defaults.h"
 #include "store/tables/domain_schema.h"
 #include "store/tables/removal_schema.h"
 #include "store/apply/address_release.h"
@@ -28,7 +30,8 @@ static bool is_written_by_apply(const struct store *s, struct slice name)
     return s->st.format >= STORE_FORMAT_OWN_SETTINGS &&
            (slice_eq(name, RENAME_SETTING) || slice_eq(name, SWEEP_SETTING) ||
             key_starts(name, SLICE_LITERAL(ALIASES_PREFIX)) || key_starts(name, SLICE_LITERAL(REMOVED_PREFIX)) ||
-            key_starts(name, SLICE_LITERAL(RETURNING_PREFIX)));
+            key_starts(name, SLICE_LITERAL(RETURNING_PREFIX)) ||
+            (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS && key_starts(name, SLICE_LITERAL(REMOVED_USER_PREFIX))));
 }
 
 static bool is_as_expected(struct store *s, const Merlion__Setting *set)

@@ -1,4 +1,5 @@
 #include "store/apply/handover_state.h"
+#include "store/apply/removal_state.h"
 #include "store/safe_defaults.h"
 
 /* Who delivers what: QueueLease and QueueVoid. */
@@ -55,8 +56,9 @@ static bool is_held_back(struct store *s, const struct queue_leg_record *l, uint
     if (!queue_item_load(s, l->l.item, &i) || !i.account || (i.flags & QUEUE_OPERATOR))
         return false;
     const struct account *a = batch_account(s, i.account);
-    if (!a || a->r.state == ACCOUNT_ACTIVE ||
-        (a->r.state == ACCOUNT_LOCKED && s->st.format < STORE_FORMAT_SAFE_DEFAULTS))
+    const bool may_return = (i.flags & QUEUE_DELAYED) && account_removed(s, i.account);
+    if (!may_return && (!a || a->r.state == ACCOUNT_ACTIVE ||
+                        (a->r.state == ACCOUNT_LOCKED && s->st.format < STORE_FORMAT_SAFE_DEFAULTS)))
         return false;
     *legs_r += i.legs;
     queue_item_hold(s, &i);

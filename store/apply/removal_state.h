@@ -6,11 +6,32 @@
 #include "store/address_change.h"
 #include "store/apply/rename_state.h"
 #include "store/dormant.h"
+#include "store/removed_users.h"
 #include "store/tables/removal_schema.h"
+
+/* ---- removed_users.c (store/removed_users.h) ---- */
+op_function op_user_reinstate;
+/* Would a removal keep this account? */
+bool removed_user_is_kept(struct store *s, const struct account *a);
+/* Takes the account's address away. removal_user_begin must follow. */
+void removed_user_keep(struct store *s, struct account *a);
+/* False: there is no such removed user, or none whose time is over. */
+bool removed_user_erase(struct store *s, uint64_t account);
+bool removed_user_expire(struct store *s);
+/* mailbox.c. It answers in every command. */
+bool account_removed(struct store *s, uint64_t account);
+/* store/account/addresses.c: the account is about to lose its address. */
+void account_address_end(struct store *s, struct account *a);
+/* store/account/dav.c. False: there was no such grant. */
+bool dav_received_drop(struct store *s, uint64_t owner, uint64_t collection, uint64_t grantee);
 
 /* ---- removal_sweep.c ---- */
 /* After a user, an alias or the old name of a domain has been removed. Does nothing below STORE_FORMAT_REMOVAL. */
 void removal_begin(struct store *s, struct slice address);
+/* The same for a user who is kept as this account; 0: erased. */
+void removal_user_begin(struct store *s, struct slice address, uint64_t account);
+/* That account, until the sweep has finished with the address; otherwise 0. */
+uint64_t removal_account(struct store *s, struct slice address);
 /* After a domain has been removed, or an alias of the domain `successor`. Does nothing below STORE_FORMAT_SAFE_DEFAULTS. */
 void removal_domain_begin(struct store *s, struct slice name, struct slice successor);
 /* False: there is nothing to do now. */
@@ -61,7 +82,7 @@ size_t referrer_retarget(struct store *s, const struct retarget *t, struct attri
 /* ---- dormant.c: nothing happens below STORE_FORMAT_DORMANT ---- */
 /* For attributes that the state machine adds by itself. A fifth is left for those that operators set. */
 bool attributes_have_room(struct store *s, struct attribute_owner owner);
-/* Before the sweep of an alias that had these targets. */
+/* Before the sweep of an alias that had these targets. A user who still has the address is their own target. */
 void dormant_begin(struct store *s, struct slice address, struct slice targets);
 /* The same for a paired cluster's alias. change: the number of the change; 0 if the alias had no targets. */
 void dormant_begin_paired(struct store *s, struct slice address, uint64_t change);

@@ -35,17 +35,32 @@ static void sweep_save(struct store *s, const struct sweep *sweep)
     buf_close(&text);
 }
 
-/* pass: the first one that will have seen every place. */
-static void removed_record(struct store *s, struct slice address, uint64_t pass)
+static struct slice removed_key(struct store *s, struct key *k, struct slice address)
 {
-    struct key k;
     struct key primary;
-    struct buf text = {0};
-    buf_put_u64(&text, pass);
     if (slice_find(address, '@') < address.n)
         address = address_at(&primary, address, domain_primary(batch_reader(s), address_domain(address)));
-    batch_setting_put(s, key_domain_setting(&k, REMOVED_PREFIX, address), buf_slice(&text));
+    return key_domain_setting(k, REMOVED_PREFIX, address);
+}
+
+/* pass: the first one that will have seen every place. */
+static void removed_record(struct store *s, struct slice address, uint64_t pass, uint64_t account)
+{
+    struct key k;
+    struct buf text = {0};
+    buf_put_u64(&text, pass);
+    if (account)
+        buf_put_u64(&text, account);
+    batch_setting_put(s, removed_key(s, &k, address), buf_slice(&text));
     buf_close(&text);
+}
+
+uint64_t removal_account(struct store *s, struct slice address)
+{
+    struct key k;
+    struct reader in = {.in = batch_string(s, TABLE_SETTING, removed_key(s, &k, address))};
+    (void)read_u64(&in);
+    return read_u64(&in);
 }
 
 /* An alias that loses its last target was another address of the removed users. */
@@ -60,7 +75,7 @@ static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct sli
         buf_append_slice(&address, slice_from(key, domain_n + 1));
         buf_append_byte(&address, '@');
         buf_append_slice(&address, slice_first(key, domain_n));
-        removed_record(s, buf_slice(&address), sweep->pass + 1);
+        removed_record(s, buf_slice(&address), sweep->pass + 1, 0);
         address_history_end(s, buf_slice(&address));
         if (s->st.format >= STORE_FORMAT_DOMAIN_CHANGE)
             address_release(s, buf_slice(&address));
@@ -81,8 +96,9 @@ static size_t address_release_if_swept(struct store *s, const struct sweep *swee
     struct reader in = {0};
     if (record_bytes_read(value, &in.in) && read_u64(&in) > sweep->pass)
         return 4;
+    const size_t work = dormant_end(s, slice_from(key, strlen(REMOVED_PREFIX)));
     batch_del(s, TABLE_SETTING, key);
-    return 4 + dormant_end(s, slice_from(key, strlen(REMOVED_PREFIX)));
+    return 4 + work;
 }
 
 static const struct {
@@ -155,12 +171,17 @@ static void sweep_run(struct store *s, struct sweep sweep)
 
 void removal_begin(struct store *s, struct slice address)
 {
+    removal_user_begin(s, address, 0);
+}
+
+void removal_user_begin(struct store *s, struct slice address, uint64_t account)
+{
     struct sweep sweep;
     if (s->st.format < STORE_FORMAT_REMOVAL)
         return;
     bool running = sweep_load(s, &sweep);
     bool untouched = !running || (sweep.phase == PHASE_ALIASES && sweep.cursor.n == 0);
-    removed_record(s, address, running ? sweep.pass + !untouched : 0);
+    removed_record(s, address, running ? sweep.pass + !untouched : 0, account);
     if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS) /* their readers do not ask what the sweep has yet to remove */
         unlink_settings(s);
     if (!running)

@@ -5,6 +5,7 @@
 #include "store/check/scrub_domain.h"
 #include "store/hidden.h"
 #include "store/ownership.h"
+#include "store/removed_users.h"
 #include "store/tables/parts.h"
 
 /* Reads all records in one view and checks them against each other and against the incremental digest. Memory does not
@@ -199,9 +200,11 @@ static void account_check(struct scrub *c, uint64_t id, const struct account_rec
     scrub_kept(c, a, &usage);
     struct address_record ar;
     found = view_get(c->v, TABLE_ADDRESS, key_address(&k, a->address), &value) && record_address_read(value, &ar);
-    scrub_expect(c, id == PROBE_ACCOUNT || (found && ar.kind == ADDRESS_USER && ar.account == id), "address", id);
+    const bool is_removed = address_is_of_removed_user(a->address);
+    scrub_expect(c, id == PROBE_ACCOUNT || is_removed || (found && ar.kind == ADDRESS_USER && ar.account == id),
+                 "address", id);
     scrub_expect(c, a->state == ACCOUNT_LOCKED || !store_account_is_hidden(c->v, id), "hidden account", id);
-    c->accounts++;
+    c->accounts += !is_removed;
 }
 
 static void accounts_check(struct scrub *c)

@@ -2,6 +2,7 @@
  * memory does not grow with the account. An index that is not behind must also agree with the mailboxes. */
 #include "store/check/scrub.h"
 #include "store/hidden.h"
+#include "store/removed_users.h"
 #include "store/tables/email_schema.h"
 
 enum count { COUNT_EMAILS, COUNT_UNREAD_EMAILS, COUNT_THREADS, COUNT_UNREAD_THREADS };
@@ -215,7 +216,7 @@ void scrub_email(struct scrub *c)
     struct index_check x = {.copies = view_cursor(c->v, TABLE_EMAIL)};
     for (bool has = cursor_seek(rows, slice_make(NULL, 0), &key, &value); has && key.n >= 8;) {
         x = (struct index_check){.c = c, .copies = x.copies, .account = get_be64(key.p), .due = x.due};
-        x.gone = store_account_get_any(c->v, x.account, &a) != 0;
+        x.gone = store_account_get_stored(c->v, x.account, &a) != 0;
         expect(&x, x.gone || (key.n == 9 && record_head_read(value, &x.head)), "JMAP index without head");
         for (; has && key.n >= 8 && get_be64(key.p) == x.account; has = cursor_next(rows, &key, &value))
             if (record_email_valid(TABLE_EMAIL, key, value)) /* else it has been reported */

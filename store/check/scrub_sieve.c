@@ -1,6 +1,7 @@
 /* The Sieve tables in a scrub: every script has an owner that exists, and the indexes and counts of keys agree. */
 #include "store/check/scrub.h"
 #include "store/hidden.h"
+#include "store/removed_users.h"
 #include "store/tables/sieve_schema.h"
 
 struct owners {
@@ -32,6 +33,19 @@ static bool owner_check(void *arg, const struct store_sieve *s)
     for (struct slice rest = s->scripts; store_script_next(&rest, &script);)
         scrub_expect(c, store_script_text(c->v, script.version, &text) == 0 && text.n == script.size, "script", id);
     o->versions += s->count + (s->vacation != 0) + (s->forward != 0);
+    return true;
+}
+
+static void hidden_check(struct owners *o, uint64_t id)
+{
+    struct store_sieve hidden;
+    if (store_sieve_get(o->c->v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = id}, &hidden) == 0)
+        owner_check(o, &hidden);
+}
+
+static bool removed_check(void *owners, const struct removed_user *user)
+{
+    hidden_check(owners, user->id);
     return true;
 }
 
@@ -69,10 +83,9 @@ void scrub_sieve(struct scrub *c)
     struct slice value;
     uint64_t keys = 0;
     store_sieve_each(c->v, NULL, owner_check, &owners);
-    struct store_sieve hidden;
     for (uint64_t id = 0; (id = store_hidden_next(c->v, id));)
-        if (store_sieve_get(c->v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = id}, &hidden) == 0)
-            owner_check(&owners, &hidden);
+        hidden_check(&owners, id);
+    store_removed_user_each(c->v, SLICE_LITERAL(""), removed_check, &owners);
     scrub_expect(c, c->count[TABLE_SCRIPT] == owners.versions, "stray script", 0);
 
     struct table_cursor *cursor = view_cursor(c->v, TABLE_SIEVE_COUNT);

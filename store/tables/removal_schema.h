@@ -2,7 +2,7 @@
  *
  *   table    key              string
  *   setting  removed.ADDRESS  pass u64: the first one that began after the removal. ADDRESS is in the primary domain, and
- *                             was a user's, or is an alias that the sweep has emptied
+ *                             was a user's, or is an alias that the sweep has emptied. The account u64 of a user who is kept follows
  *   setting  removed.DOMAIN   the same, for all addresses of a name that a rename has freed; from STORE_FORMAT_ALIAS_REMOVAL on
  *                             From STORE_FORMAT_SAFE_DEFAULTS on, also of a removed domain or domain alias
  *   setting  returning.ADDRESS  "1": its dormant references are returning; from STORE_FORMAT_DORMANT on

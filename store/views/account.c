@@ -3,6 +3,7 @@
 #include "store/domain_place.h"
 #include "store/hidden.h"
 #include "store/pair_route.h"
+#include "store/removed_users.h"
 #include "store/tables/text.h"
 #include "store/user_addresses.h"
 #include "store/views/address.h"
@@ -11,7 +12,7 @@
 /* Reads of accounts, domains, aliases, settings and members. What a read meets of damage ends the process
  * (store_options.damaged); until then it is left out. */
 
-int store_account_get_any(struct store_view *v, uint64_t id, struct store_account *a_r)
+int store_account_get_stored(struct store_view *v, uint64_t id, struct store_account *a_r)
 {
     struct key k;
     struct slice value;
@@ -49,6 +50,15 @@ int store_account_get_any(struct store_view *v, uint64_t id, struct store_accoun
     return 0;
 }
 
+int store_account_get_any(struct store_view *v, uint64_t id, struct store_account *a_r)
+{
+    int rc = store_account_get_stored(v, id, a_r);
+    if (rc || !address_is_of_removed_user(a_r->address))
+        return rc;
+    *a_r = (struct store_account){0};
+    return ERR_NOTFOUND;
+}
+
 int store_account_find_any(struct store_view *v, struct slice address, struct store_account *a_r)
 {
     struct address_record r;
@@ -63,7 +73,7 @@ bool store_account_is_hidden(struct store_view *v, uint64_t account)
     struct key k;
     struct slice value;
     return view_get(v, TABLE_CHORE, key_chore(&k, CHORE_HIDDEN, account), &value) ||
-           view_hides_owner(v, owner_account(account));
+           view_hides_owner(v, owner_account(account)) || store_account_is_removed(v, account);
 }
 
 /* A hidden account is always locked, which saves the others a lookup. */
@@ -91,7 +101,11 @@ uint64_t store_account_next(struct store_view *v, uint64_t after)
     struct key k;
     struct slice key, value;
     struct table_cursor *c = view_cursor(v, TABLE_ACCOUNT);
-    uint64_t id = cursor_seek(c, key_u64(&k, after + 1), &key, &value) ? get_be64(key.p) : 0;
+    struct account_record r;
+    bool has = cursor_seek(c, key_u64(&k, after + 1), &key, &value);
+    while (has && record_account_read(value, &r) && address_is_of_removed_user(r.address))
+        has = cursor_next(c, &key, &value);
+    uint64_t id = has ? get_be64(key.p) : 0;
     view_cursor_close(c);
     return id == PROBE_ACCOUNT ? 0 : id;
 }

@@ -1,6 +1,7 @@
 /* Reads collections, grants and items of calendars and contacts (store/dav.h). Any thread. */
 #include "store/account_identity.h"
 #include "store/dav_restore.h"
+#include "store/removed_users.h"
 #include "store/views/address.h"
 #include "store/views/dav_scan.h"
 #include "store/views/ownership.h"
@@ -94,6 +95,16 @@ int store_dav_account_find(struct store_view *v, struct slice id, struct store_a
     bool is_found = dav_restore_identity_find(v, id, a_r) || account_has(v, number, rest, a_r) ||
                     dav_restore_identity_find(v, rest, a_r);
     return is_found ? 0 : ERR_NOTFOUND;
+}
+
+bool store_dav_account_is_removed(struct store_view *v, struct slice id)
+{
+    char name[DAV_INDEX_SETTING_SIZE];
+    uint64_t account;
+    struct slice number;
+    if (store_setting_get(v, slice_str(dav_restore_index_setting(id, name)), &number) != 0)
+        number = slice_first(id, slice_find(id, '-'));
+    return slice_u64(number, UINT64_MAX, &account) == 0 && store_account_is_removed(v, account);
 }
 
 /* ---- collections ---- */

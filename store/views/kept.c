@@ -4,6 +4,7 @@
 #include "store/domains.h"
 #include "store/hidden.h"
 #include "store/removal.h"
+#include "store/removed_users.h"
 #include "store/tables/env.h"
 #include "store/views/ownership.h"
 
@@ -139,5 +140,6 @@ bool store_has_chores(struct store_view *v, bool early)
     struct store_domain_rename rename;
     return has || store_domain_rename_get(v, &rename) || store_removal_running(v) || kept_over(v, st.time_ms, early) ||
            view_has_due(v, TABLE_SIEVE_DUE, slice_make(NULL, 0), st.time_ms) || store_audit_due(v, st.time_ms) ||
-           store_email_due(v, st.time_ms) || store_dav_due(v, st.time_ms) || view_has_ownership_work(v);
+           store_email_due(v, st.time_ms) || store_dav_due(v, st.time_ms) || view_has_ownership_work(v) ||
+           store_removed_user_due(v, st.time_ms);
 }

@@ -1,5 +1,6 @@
 /* An account's JMAP objects, and who may read a blob (store/email.h). Any thread, in a view. */
 #include "store/views/email.h"
+#include "store/removed_users.h"
 #include "store/views/ownership.h"
 
 static bool object_read(struct store_view *v, uint64_t id, struct slice value, struct store_object *o_r)
@@ -48,7 +49,8 @@ uint64_t store_object_account_next(struct store_view *v, enum email_type type, u
     while (!found && cursor_seek(c, key_u64(&k, after + 1), &key, &value)) {
         after = get_be64(key.p);
         found = view_head(v, after, &head) && head.objects[type - EMAIL_TYPE_IDENTITY] > 0 &&
-                view_get(v, TABLE_ACCOUNT, key_u64(&k, after), &value) && !view_hides_owner(v, owner_account(after));
+                view_get(v, TABLE_ACCOUNT, key_u64(&k, after), &value) && !view_hides_owner(v, owner_account(after)) &&
+                !store_account_is_removed(v, after);
     }
     view_cursor_close(c);
     return found ? after : 0;

@@ -312,8 +312,10 @@ void check_whole(struct store_view *v)
         check_hosted_same(v);
     if (plan.rename)
         check_rename_same(v);
-    if (plan.removal)
+    if (plan.removal) {
         check_leavers_canceled(v);
+        check_leavers_kept(v);
+    }
     contents_same(v);
     if (check_format() < STORE_FORMAT_SAFE_DEFAULTS)
         store_setting_each(v, SLICE_LITERAL("revocations/"), revocations_refuse, nullptr);

@@ -85,6 +85,7 @@ static void user_remove(struct client *c)
 {
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = address_any();
+    op.erase = true; /* leaver.c has the users who are kept */
     Merlion__Attribute expected = attribute_make("leaver", sim_chance(300000) ? "left" : "");
     op.if_account = sim_chance(500000) ? model_rename_account(op.address) + sim_chance(300000) : 0;
     op.if_attribute = sim_chance(500000) ? &expected : NULL;
@@ -225,6 +226,7 @@ static void rename_and_return(struct client *c)
     sim_sleep(2LL * SIM_S);
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = addresses[n - RENAME_LOCALS + i % RENAME_LOCALS];
+    op.erase = true;
     client_propose(c, &command, NULL);
     for (unsigned tries = 0; tries < 30 && !domain_replace(c, to, from); tries++)
         upkeep(c);

@@ -434,6 +434,7 @@ static void account_remove(void)
 {
     Merlion__UserRemove op = MERLION__USER_REMOVE__INIT;
     op.address = address;
+    op.erase = true;
     if (fx_run(f, LOAD_COMMAND(USER_REMOVE, user_remove, &op)) == ERR_DENIED) {
         user_set((Merlion__UserSet){.has_held = true});
         fx_run(f, LOAD_COMMAND(USER_REMOVE, user_remove, &op));

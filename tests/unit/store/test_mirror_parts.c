@@ -19,7 +19,8 @@
 #define DOMAIN_OWNER owner_domain(SLICE_LITERAL(MX_DOMAIN))
 
 static const char moved_attributes[] =
-    "name shared-mailbox activity protocol.* room app-passwords app-password-policy totp web.history "
+    "name shared-mailbox activity protocol.* room room.before-removal app-passwords app-password-policy totp "
+    "web.history "
     "credentials.revoked role-change login-networks network-refusal password-refusal "
     "directory.failed-binds secured secured.findings secured.item/* directory.id directory.password-stamp "
     "directory.state "
@@ -32,7 +33,7 @@ static const char moved_attributes[] =
 static const char staying_attributes[] = "one-time-link web.logins directory.passwords usage.users user-changes move.* "
                                          "migration.job migration.enroll migration.user/* migration.left/* "
                                          "migration.report/* "
-                                         "dormant/* dormant-stamp/* calendar-link/*";
+                                         "dormant/* dormant-stamp/* dormant-references calendar-link/*";
 static const char converted_attributes[] = "role/* api-token/* domain-id import-map.*"; /* by the tests below */
 static const char cluster_attributes[] =
     "domain-renamed/* uptime.* probe.passed/* migration.changed pair.* handover.scan handover.receipt/* purge/*";

@@ -111,7 +111,8 @@ static void every_command_is_fenced(void)
     for (const ProtobufCFieldDescriptor *d = type->fields; d < type->fields + type->n_fields; d++) {
         if (!(d->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) || strstr(d->name, "pack_") || strstr(d->name, "queue_") ||
             is_among(d->name, "member_set member_remove format_raise upkeep told_only audit_append tiering_set "
-                              "body_recall ownership_change mirror_page"))
+                              "body_recall ownership_change mirror_page") ||
+            is_among(d->name, "user_reinstate")) /* of a later format */
             continue;
         Merlion__Command c = MERLION__COMMAND__INIT;
         c.op_case = d->id;

@@ -221,6 +221,14 @@ static void retries(struct fx *f)
     user.address = text("v@x.org");
     COMMAND(remove, user_remove, USER_REMOVE, user);
     assert_int_equal(fx_run(f, &remove), 0);
+    Merlion__UserReinstate back = MERLION__USER_REINSTATE__INIT;
+    back.account = f->result->id;
+    back.address = user.address;
+    COMMAND(reinstate, user_reinstate, USER_REINSTATE, back);
+    assert_int_equal(fx_run(f, &reinstate), 0);
+    assert_int_equal(fx_run(f, &reinstate), ERR_NOTFOUND);
+    user.erase = true;
+    assert_int_equal(fx_run(f, &remove), 0);
     fx_upkeep(f);
 }
 

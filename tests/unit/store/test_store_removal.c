@@ -5,6 +5,7 @@
 #include "store/everyone.h"
 #include "store/lists.h"
 #include "store/removal.h"
+#include "store/safe_defaults.h"
 #include "store/sieve.h"
 #include "tests/unit/store/support_attributes.h"
 
@@ -699,6 +700,65 @@ static void test_dead_targets(void **state)
     fx_close(&f);
 }
 
+static int user_reinstate(struct fx *f, uint64_t account, const char *address)
+{
+    Merlion__UserReinstate m = MERLION__USER_REINSTATE__INIT;
+    COMMAND(c, user_reinstate, USER_REINSTATE, m);
+    m.account = account;
+    m.address = text(address);
+    return fx_run(f, &c);
+}
+
+/* In a large directory, where the sweep and the return take several steps. */
+static void test_removed_user_returns(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f, STORE_FORMAT_SAFE_DEFAULTS);
+    directory_enlarge(&f);
+    fx_alias(&f, "a@x.org", "ann@x.org", NULL);
+    fx_alias(&f, "z@x.org", "a@x.org", "bob@x.org");
+    assert_int_equal(forward_set(&f, EVE, "Ann@x.org", NULL, 0), 0);
+    assert_int_equal(forward_set(&f, ANN, "bob@x.org", "far@away.org", 0), 0);
+    assert_int_equal(user_remove(&f, "ann@x.org"), 0);
+    (void)fx_deliver(&f, 1, (uint64_t[]){ANN}, 1);
+    assert_string_equal(fx_uids(&f, fx_mailbox(&f, ANN, "INBOX")), "");
+    assert_int_equal(user_reinstate(&f, ANN, "new@x.org"), ERR_BUSY);
+    fx_upkeep(&f);
+    assert_string_equal(targets(&f, "z@x.org"), "bob@x.org");
+    fx_scrub(&f);
+
+    assert_true(fx_user(&f, "ann@x.org", 0));
+    assert_int_equal(domain_rename(&f, "x.org", "x.net"), 0);
+    fx_upkeep(&f);
+    assert_int_equal(user_reinstate(&f, ANN, "ann@x.net"), ERR_EXISTS);
+    assert_int_equal(user_reinstate(&f, ANN, "new@x.net"), 0);
+    fx_upkeep(&f);
+    assert_string_equal(targets(&f, "a@x.net"), "new@x.net");
+    assert_string_equal(targets(&f, "z@x.net"), "bob@x.net,a@x.net");
+    assert_string_equal(forward(&f, EVE), "new@x.net,");
+    assert_string_equal(forward(&f, ANN), "bob@x.net,far@away.org,");
+    fx_close(&f);
+}
+
+static void test_removed_user_expires(void **state)
+{
+    struct fx f;
+    (void)state;
+    setup(&f, STORE_FORMAT_SAFE_DEFAULTS);
+    assert_int_equal(fx_deliver(&f, 1, (uint64_t[]){ANN, BOB}, 2), 0);
+    assert_int_equal(user_remove(&f, "ann@x.org"), 0);
+    f.time_ms += INT64_C(2) * 24 * 3600 * 1000;
+    assert_int_equal(user_remove(&f, "bob@x.org"), 0);
+    f.time_ms += INT64_C(13) * 24 * 3600 * 1000;
+    fx_domain(&f, "z.org", NULL);
+    fx_upkeep(&f);
+    assert_int_equal(user_reinstate(&f, ANN, "ann@x.org"), ERR_NOTFOUND);
+    assert_int_equal(user_reinstate(&f, BOB, "bob@x.org"), 0);
+    assert_string_equal(fx_uids(&f, fx_mailbox(&f, BOB, "INBOX")), "1");
+    fx_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -718,6 +778,8 @@ int main(void)
         cmocka_unit_test(test_alert_recipients),
         cmocka_unit_test(test_conditions),
         cmocka_unit_test(test_conditional_removal),
+        cmocka_unit_test(test_removed_user_returns),
+        cmocka_unit_test(test_removed_user_expires),
         cmocka_unit_test(test_everyone),
         cmocka_unit_test(test_dead_targets),
     };
