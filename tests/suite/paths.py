@@ -87,6 +87,8 @@ STEPS_OF = {
     "node/core/cluster/turn": "maintenance",
     "node/core/cluster/notices": "references warnings",
     "node/admin/lifecycle/": "dav-leavers lifecycle leavers references rename stolen-account",
+    "node/admin/accounts/removed_users": "removed-users",
+    "store/apply/removed_users": "+sim-mutants access-matrix account-lifecycle removed-users",
     "node/admin/accounts/references": "references",
     "node/identity/references/places": "leavers references rename warnings",
     "store/views/reference": "jmap-send next-owners pair-mail",

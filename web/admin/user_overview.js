@@ -8,6 +8,7 @@ import { bytes, count, number, time } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
 import { endOfDay, leave, leaverCard } from "./leaver.js";
 import { referencesCard, referencesSummary } from "./references.js";
+import { erase } from "./removed_users.js";
 import { actionsCard, canAs, destroy, edit, muted, report, stateBadge, storage } from "./shared.js";
 import { raiseQuotaButton } from "./user_quota.js";
 import { convertToShared } from "./shared_mailbox.js";
@@ -171,10 +172,11 @@ async function rename(old) {
 }
 
 /** @param {Api.User} user */
-function remove({ address, messages }) {
+function remove({ address }) {
   return destroy({
     title: `Remove ${address}?`,
-    description: [`This permanently deletes the user, their ${count(messages, "message")} and their retained deleted mail.`, referencesSummary(address)],
+    description: ["The address is free at once.", referencesSummary(address)],
+    preview: ["user remove", { address }],
     typeToConfirm: address,
     submit: "Remove user",
     action: () => call("user remove", { address }),
@@ -198,7 +200,8 @@ export function overviewTab(user, reload) {
       isUser && can("user leave") && ["For someone who has left: end access, hand over, delete later.", button("Offboard user", () => leave(user, reload), { small: true })],
       isUser && user.source !== "directory" && can("share create") &&
         ["End logins, and give a team the mail.", button("Make shared", () => convertToShared(user.address, reload), { small: true })],
-      can("user remove") && ["Delete the user and all mail.", button("Remove user", () => remove(user), { kind: "danger", small: true })],
+      can("user remove") && ["Free the address. See Removed users for the way back.", button("Remove user", () => remove(user), { kind: "danger", small: true })],
+      can("user erase") && ["Delete all data now, for good.", button("Erase user", () => erase(user, () => navigate("users")), { kind: "danger", small: true })],
     ])),
     referencesCard(user.address),
   ];

@@ -50,7 +50,7 @@ function actions() {
     fields: [{ name: "quota", label: "Storage quota", type: "size", required: true, help: `Such as 10 GB.${raises ? "" : " 0: no limit."}` }],
   }, {
     label: "Remove", operation: "user remove", verb: "Remove", done: "Removed", permanent: true,
-    description: "This permanently deletes the users, their mail and their retained deleted mail.",
+    description: "Their addresses are free at once.",
     skip: ownAccount,
   }];
   return all.filter(action => can(action.operation));

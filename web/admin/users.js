@@ -6,6 +6,7 @@ import { formDialog } from "../lib/dialogs.js";
 import { h } from "../lib/dom.js";
 import { time } from "../lib/format.js";
 import { href, navigate } from "../lib/shell.js";
+import { removedUsersPage } from "./removed_users.js";
 import { userList } from "./user_list.js";
 import { muted, report, storage, twoLines } from "./shared.js";
 import { addSharedMailbox } from "./shared_mailbox.js";
@@ -78,6 +79,7 @@ async function inviteUser(domain) {
 function listPage(domain) {
   const list = userList(COLUMNS, domain, name => { domain = name; });
   const actions = [
+    can("user removed list") && button("Removed users", () => navigate("users", "removed", "list")),
     can("share create") && button("Add shared mailbox", () => addSharedMailbox(domain)),
     can("user invite") && button("Invite user", () => inviteUser(domain)),
     can("user add") && button("Add user", () => addUser(domain), { kind: "primary" }),
@@ -105,10 +107,10 @@ function userPage(address, tabId) {
     }));
 }
 
-/** @type {import("../lib/shell.js").Screen} #/users, #/users/DOMAIN and #/users/ADDRESS/TAB */
+/** @type {import("../lib/shell.js").Screen} #/users, #/users/DOMAIN, #/users/removed/list and #/users/ADDRESS/TAB */
 export const usersScreen = {
   id: "users",
   title: "Users",
   needs: "user list",
-  render: ([name, tab]) => name?.includes("@") ? userPage(name, tab) : listPage(name),
+  render: ([name, tab]) => name?.includes("@") ? userPage(name, tab) : name === "removed" && tab ? removedUsersPage() : listPage(name),
 };

@@ -1,14 +1,19 @@
-/* The previews of `user remove` and `alias remove`: the user's mail, and what refers to the address. */
+/* The previews of `user remove`, `user erase` and `alias remove`: the user's mail, and what refers to the address. */
 #include "base/json.h"
+#include "node/admin/accounts/removed_users.h"
 #include "node/admin/common/preview.h"
 #include "node/admin/accounts/references.h"
 #include "node/admin/preview/effects.h"
 #include "store/dav.h"
 #include "store/hidden.h"
 #include "store/removal.h"
+#include "store/safe_defaults.h"
 #include "store/submission.h"
 
-static const struct effect deleted = {"user-removed", "All mail is deleted", "user", "users"};
+static const struct effect deleted = {"user-removed", "All mail is deleted now, which cannot be undone", "user",
+                                      "users"};
+static const struct effect kept = {
+    "user-removed", "The account is kept for deleted.days, and can be reinstated until then", "user", "users"};
 static const struct effect items_deleted = {
     "calendars-removed", "Calendars and contacts are deleted, and only a room tells its organizers", "user", "users"};
 static const struct effect meetings = {"meetings-orphaned",
@@ -77,18 +82,20 @@ static bool collection_count(void *bytes, const struct dav_collection *c)
     return true;
 }
 
-static void removal_count(struct preview *p)
+static void live_user_count(struct preview *p, bool is_final)
 {
     struct store_account a;
     char address[ADMIN_ADDRESS_MAX];
     if (!preview_account(p, "address", &a) &&
         store_account_find_any(p->view, admin_lower(admin_arg_string(p->request, "address"), address), &a) != 0)
         return;
-    preview_add(p, &deleted, a.address, a.messages, a.used_bytes);
+    is_final |= store_account_is_hidden(p->view, a.id);
+    preview_add(p, is_final ? &deleted : &kept, a.address, a.messages, a.used_bytes);
     uint64_t item_bytes = 0;
     store_dav_collection_each(p->view, a.id, collection_count, &item_bytes);
     if (item_bytes) {
-        preview_add(p, &items_deleted, a.address, 0, item_bytes);
+        if (is_final)
+            preview_add(p, &items_deleted, a.address, 0, item_bytes);
         preview_meetings(p, &a, &meetings, &meetings);
     }
     char name[DELAYED_DESTINATION_SIZE];
@@ -97,7 +104,36 @@ static void removal_count(struct preview *p)
         preview_add(p, &scheduled, a.address, d.waiting + d.leased + d.held, d.local_bytes);
     references_add(p, references_find(p->view, p->principal, &a));
 }
+
+static bool removal_is_final(const struct preview *p)
+{
+    return store_view_format(p->view) < STORE_FORMAT_SAFE_DEFAULTS || store_keep_days(p->view) == 0;
+}
+
+void preview_pruned_user(struct preview *p, const struct store_account *a)
+{
+    if (removal_is_final(p))
+        preview_add(p, &deleted, a->address, a->messages, a->used_bytes);
+}
+
+static void removal_count(struct preview *p)
+{
+    live_user_count(p, removal_is_final(p));
+}
 ADMIN_PREVIEW(user_removal, removal_count)
+
+static void erasure_count(struct preview *p)
+{
+    json_t *found = removed_users_find(p->view, p->principal, p->request);
+    const json_t *user = json_array_size(found) == 1 ? json_array_get(found, 0) : NULL;
+    if (json_get_bool(user, "live"))
+        live_user_count(p, true);
+    else if (user)
+        preview_add(p, &deleted, json_get_slice(user, "address"), json_get_u64(user, "messages"),
+                    json_get_u64(user, "used"));
+    json_decref(found);
+}
+ADMIN_PREVIEW(user_erasure, erasure_count)
 
 static void alias_count(struct preview *p)
 {

@@ -1,6 +1,7 @@
 /* mailctl room: shared mailboxes that answer invitations by themselves. Main loop. */
 #include "node/admin/accounts/rooms.h"
 
+#include "node/admin/accounts/removed_users.h"
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/admin/accounts/shared_mailbox.h"
@@ -11,6 +12,8 @@
 #include "node/core/runtime/frame.h"
 #include "node/groupware/scheduling/leavers.h"
 #include "protocol/admin/display_name.h"
+#include "store/removed_users.h"
+#include "store/safe_defaults.h"
 #include "store/user_addresses.h"
 
 #define POLICY_RULE "booking (auto, manual or closed), and capacity and max_minutes (0 to 1000000)"
@@ -128,6 +131,7 @@ ADMIN_COROUTINE(room_set)
     Merlion__AttributesSet *set = attributes_command(a, &command);
     attribute_change_expect(
         a, attributes_command_add(a, set, owner_account(room.id), SLICE_LITERAL(ROOM_ATTRIBUTE), policy), before);
+    attributes_command_add(a, set, owner_account(room.id), SLICE_LITERAL(REMOVED_ROOM_ATTRIBUTE), SLICE_LITERAL(""));
     if (admin_arg_given(&c->request, "name"))
         attributes_command_add(a, set, owner_account(room.id), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), name);
     if (admin_commit(c, &command, "address", "run the command again"))
@@ -157,8 +161,16 @@ bool room_vacate(struct admin_call *c, const char *name)
     if (!v || store_account_find(v, address, &a) != 0 || !room_get(v, a.id, NULL) || a.held ||
         !slice_eq(a.address, address))
         return v != NULL; /* it is no room, or its removal will be refused */
+    struct slice policy;
+    Merlion__Command save;
+    if (store_attribute_get(v, owner_account(a.id), SLICE_LITERAL(REMOVED_ROOM_ATTRIBUTE), &policy) != 0)
+        policy = policy_get(v, a.id);
+    attributes_command_add(admin_arena(c), attributes_command(admin_arena(c), &save), owner_account(a.id),
+                           SLICE_LITERAL(REMOVED_ROOM_ATTRIBUTE), policy);
     json_t *args = json_pack("{s:o, s:s}", "address", admin_text(address), "booking", "closed");
     int rc = admin_invoke(c, &c->principal, "room set", args, &closed, &(struct err_detail){0});
+    if (rc == 0 && admin_format(c) >= STORE_FORMAT_SAFE_DEFAULTS)
+        rc = admin_try(c, &save, &(struct admin_outcome){0});
     rc = rc ? rc : bookings_decline(c, a.id);
     if (rc)
         admin_fail(c, rc, "run the command again", "the room %s stays, because not all organizers have been told: %s",
@@ -172,9 +184,11 @@ ADMIN_COROUTINE(room_remove)
     struct slice policy;
     COMMAND(UserRemove, user_remove, USER_REMOVE);
     op.address = arg(c, "address");
-    if (room_find(c, &room, &policy) && room_vacate(c, op.address) &&
-        admin_commit(c, &command, "address", "to release a legal hold: mailctl user release"))
-        admin_done(c);
+    if (!room_find(c, &room, &policy) || !room_vacate(c, op.address) ||
+        !admin_commit(c, &command, "address", "to release a legal hold: mailctl user release"))
+        return;
+    removed_user_report(c);
+    admin_done(c);
 }
 
 /* ---- the list ---- */
@@ -275,15 +289,16 @@ ADMIN_OPERATION(room_list, 954, room_list,
 ADMIN_OPERATION(room_remove, 955, room_remove,
     .name = "room remove",
     .barrier = BARRIER_REQUIRED,
-    .destroys = "the room's bookings",
     .preview = PREVIEW(user_removal),
     .summary = "Remove a room with its bookings",
-    .about = "The room first declines its future bookings, so their organizers are told. "
+    .about = "The room first declines its future bookings, so their organizers are told. It is then kept for "
+             "`deleted.days`, and `mailctl user reinstate` brings it back, without those bookings. "
              "To keep the bookings and take no new ones, use `mailctl room set --booking closed`.",
     .manual = "guide/calendars.md",
     .examples = "mailctl room remove orchid@example.org\n",
     .args = {ROOM_ARG},
+    .destroys = "the room's future bookings",
     .confirm = "Remove %s with its bookings and mail?",
     .done = "Removed room %s.\n",
-    .route = {"DELETE", "/rooms/{address}", "{" USER_FIELDS "}"},
+    .route = {"DELETE", "/rooms/{address}", "{" USER_FIELDS ", kept_until_ms:int|null}"},
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})

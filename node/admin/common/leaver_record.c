@@ -16,6 +16,7 @@
 #include "store/domains.h"
 #include "store/global_id.h"
 #include "store/removal.h"
+#include "store/removed_users.h"
 #include "store/subaddress.h"
 
 enum { RESTORE_MS = 60 * 1000 }; /* within which a restored account has its forward back */
@@ -154,7 +155,9 @@ static bool is_restored_late(struct store_view *v, const struct store_account *a
     (void)store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed);
     const struct clock_gaps gaps = clock_gaps_get(v);
     const int64_t restored_ms = a->created_ms + clock_gaps_credit_ms(&gaps, a->created_ms, INT64_MAX);
-    return restored_ms >= delete_ms || (stored_number(renewed) + 1) * 1000 > delete_ms;
+    const int64_t reinstated_s = stored_number(attribute_value(v, owner_account(a->id), LEAVER_REINSTATED_ATTRIBUTE));
+    return restored_ms >= delete_ms || (reinstated_s + 1) * 1000 > delete_ms ||
+           (stored_number(renewed) + 1) * 1000 > delete_ms;
 }
 
 const char *leaver_deletion_obstacle(struct store_view *v, const struct store_account *a, const json_t *record)

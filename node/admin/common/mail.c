@@ -57,7 +57,8 @@ static void unknown_user_fail(struct admin_call *c, struct store_view *v, const 
         admin_fail(c, ERR_NOTFOUND, "let the restore finish, or run it again",
                    "no such user: the restore of %s is not complete", address);
     else
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl user list", "no such user: %s", address);
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl user list, or mailctl user removed list", "no such user: %s",
+                   address);
 }
 
 struct store_view *admin_account_view(struct admin_call *c, const char *argument, struct store_account *a_r)

@@ -5,6 +5,7 @@
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/lifecycle/leaver_run.h"
 #include "node/admin/lifecycle/meetings.h"
+#include "node/admin/accounts/removed_users.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
 #include "node/admin/common/attributes.h"
@@ -345,8 +346,17 @@ static void undo_run(struct admin_call *c, struct lifecycle *l)
 
 ADMIN_COROUTINE(user_reinstate)
 {
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    struct slice record;
     struct lifecycle l = {.call = c};
-    if (leaver_read(&l))
+    struct store_view *v = admin_view(c);
+    if (!v)
+        return;
+    if (is_given(c, "as") || is_given(c, "id") || store_account_find(v, admin_lower(arg(c, "address"), address), &a) ||
+        store_attribute_get(v, owner_account(a.id), SLICE_LITERAL(LEAVER_ATTRIBUTE), &record))
+        removed_user_reinstate(c);
+    else if (leaver_read(&l))
         undo_run(c, &l);
     lifecycle_close(&l);
 }
@@ -408,15 +418,20 @@ ADMIN_OPERATION(user_leave, 425, user_leave,
 ADMIN_OPERATION(user_reinstate, 426, user_reinstate,
     .name = "user reinstate",
     .barrier = BARRIER_REQUIRED,
-    .summary = "Undo `user leave`",
-    .about = "Cancels the deletion, and takes the mailboxes back from the colleague. The user gets back their lists, "
+    .summary = "Undo `user remove` or `user leave`",
+    .about = "A removed user, shared mailbox or room returns with all data, settings, shares, aliases and lists, as far as "
+             "they are still free. Its role, API tokens and web logins stay ended. `mailctl user removed list` shows who can "
+             "return.\n\n"
+             "For a leaver, it cancels the deletion, and takes the mailboxes back from the colleague. The user gets back their lists, "
              "forward, vacation reply, Sieve script and API tokens, and can log in with the same credentials, unless "
              "they were locked before they left. What `mailctl user secure` has ended stays ended.\n\n"
              "Mail that was put on hold in the outbound queue stays on hold: see `mailctl queue list --sender`.",
     .manual = "guide/leavers.md",
-    .examples = "mailctl user reinstate ann@example.org\n",
-    .args = {ADDRESS_ARG},
+    .examples = "mailctl user reinstate ann@example.org\nmailctl user reinstate ann@example.org --as ann.tan@example.org\n",
+    .args = {ADDRESS_ARG,
+             {"as", ADMIN_STRING, .idn = true, .help = "give the removed user this address, if the old one has a new owner"},
+             {"id", ADMIN_COUNT, .help = "which removed account, if several had the address"}},
     .destroys = NOTHING,
     .done = "Reinstated %s.\n",
     .route = {"DELETE", "/users/{address}/leave", "{" USER_FIELDS ", " UNREACHED "}"},
-    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, BY_ADDRESS})
+    .access = {.roles = DOMAIN_ADMIN, .flags = RULE_SENSITIVE, ARGS(ARG("address", ADDRESS), ARG("as", ADDRESS)), .free = "id"})

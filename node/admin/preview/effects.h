@@ -45,6 +45,11 @@ enum token_effect { TOKENS_PAUSE, TOKENS_END, TOKENS_CONFINED_TO_NETWORKS };
 /* Names the user's personal API tokens. */
 void preview_tokens(struct preview *p, const struct store_account *a, enum token_effect effect);
 
+/* ---- node/admin/accounts/removal_preview.c ---- */
+
+/* Only if the removal would erase the account. */
+void preview_pruned_user(struct preview *p, const struct store_account *a);
+
 /* ---- settings.c ---- */
 
 /* An empty value restores the default. */

@@ -3,6 +3,7 @@
 #include "node/admin/mail/expiry_rules.h"
 #include "node/admin/preview/effects.h"
 #include "store/dav_kept.h"
+#include "store/removed_users.h"
 
 static const int64_t DAY_MS = INT64_C(24) * 3600 * 1000;
 
@@ -82,8 +83,22 @@ static void default_retention_visit(struct preview *p, const struct store_accoun
         preview_retention(p, a, *(const int *)days, a->held);
 }
 
+static bool removed_count(void *arg, const struct removed_user *user)
+{
+    static const struct effect erased = {"user-erased", "Removed users are erased now, and cannot be reinstated",
+                                         "user", "users"};
+    const struct tally *t = arg;
+    struct store_account a;
+    if (user->removed_ms > t->until_ms || store_account_get_stored(t->preview->view, user->id, &a) != 0)
+        return false;
+    preview_add(t->preview, &erased, user->address, a.messages, a.used_bytes);
+    return preview_step(t->preview);
+}
+
 void preview_default_retention(struct preview *p, unsigned days)
 {
+    store_removed_user_each(p->view, SLICE_LITERAL(""), removed_count,
+                            &(struct tally){p, days ? p->now_ms - days * DAY_MS : INT64_MAX, 0, 0});
     if (days < store_keep_days(p->view))
         preview_users(p, owner_cluster(), default_retention_visit, &(int){(int)days});
 }

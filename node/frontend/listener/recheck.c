@@ -6,6 +6,7 @@
 #include "node/identity/auth/session_credential.h"
 #include "node/frontend/listener/internal.h"
 #include "store/hidden.h"
+#include "store/removed_users.h"
 
 enum { STEP_CONNECTIONS = 256 };
 
@@ -56,8 +57,9 @@ static void first_recheck(struct worker *w, const struct services *services, str
     if (verdict == ADMITTED)
         logins_expiry_watch(services, (uint32_t)(credential.expires_ms / 1000));
     else
-        conn_bar(c, store_account_is_hidden(v, s->client.account) ? "the user's domain has moved to another cluster"
-                                                                  : verdict_text(verdict, credential.kind));
+        conn_bar(c, store_account_is_hidden(v, s->client.account) && !store_account_is_removed(v, s->client.account)
+                        ? "the user's domain has moved to another cluster"
+                        : verdict_text(verdict, credential.kind));
 }
 
 static void recheck_step(struct task *t)

@@ -1,4 +1,4 @@
-/* The leader's job that ends the future bookings of removed users. It walks all rooms, and so covers every way of removal. On a
+/* The leader's job that ends the future bookings of erased users. It walks all rooms, and so covers every way of removal. On a
  * scheduler. */
 #include "base/domain_part.h"
 #include "node/groupware/scheduling/future.h"
@@ -6,6 +6,7 @@
 #include "store/account_identity.h"
 #include "store/hidden.h"
 #include "store/ownership.h"
+#include "store/removed_users.h"
 #include "store/user_addresses.h"
 
 #define RESTORE_GRACE_S (7 * ICAL_DAY_S)
@@ -42,7 +43,8 @@ static bool may_be_orphaned(struct scheduler *s, const struct dav_item *item)
     struct slice id = schedule_tag_organizer(item->schedule_tag);
     struct bindings b = bindings_read(s->view, &arena, item->account, id.n > 0 ? (struct slice){0} : item->summary);
     id = b.lines.n > 0 ? ical_param(b.lines.slots[0].node, "ID") : id;
-    bool is_orphaned = id.n > 0 && store_dav_account_find(s->view, id, &organizer) != 0;
+    bool is_orphaned =
+        id.n > 0 && store_dav_account_find(s->view, id, &organizer) != 0 && !store_dav_account_is_removed(s->view, id);
     arena_close(&arena);
     return is_orphaned;
 }

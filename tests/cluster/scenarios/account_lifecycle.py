@@ -89,6 +89,12 @@ def crossings(t, cluster, folder):
 
     for u in users:
         u.ctl("user remove", "--yes")
+        u.ctl("user reinstate")
+    for u, parts, expected in zip(users, parts_of(node, users), before):
+        same_parts(u, "reinstated", parts, {**expected, "roles": empty["roles"]})
+
+    for u in users:
+        u.ctl("user remove", "--yes")
         interrupt(node, folder, u.address)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         pool.submit(node.ctl, "restore", folder, ok=False)

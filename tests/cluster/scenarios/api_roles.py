@@ -88,6 +88,7 @@ EXPECTED = {
     "user add": ("D", {**USER, "password": "a long enough password"}), "user invite": ("D", USER),
     "user import": ("D*", {"csv": "address,name\n", "dry_run": True}),
     "user references": ("DHA=", USER),
+    "user removed list": ("DHA*", {}), "user erase": ("D", GONE),
     "user remove": ("D", GONE), "user rename": ("D", {"old": "$gone", "new": "new@$domain"}), "user name": ("DU", {**USER, "name": "N"}),
     "user quota": ("DH", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
     "user networks": ("D", {**USER, "pop3": ["default"]}), "user networks show": ("DHA=", USER),

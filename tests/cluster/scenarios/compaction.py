@@ -84,7 +84,7 @@ def full_disks_empty(cluster, clock, users):
 
     wait_for(filled, 120, "the disks do not fill", every=0)
     full = [n.metric("merlion_blob_bytes") for n in cluster.nodes]
-    cluster.leader().ctl("user", "remove", users[2], "--yes")
+    cluster.leader().ctl("user", "erase", users[2], "--yes")
     wait_for(lambda: not any(n.metric("merlion_upkeep_pending") for n in cluster.nodes), 60, "the purge does not end")
     clock.advance(180)
     wait_for(lambda: all(n.metric("merlion_blob_bytes") < 0.75 * was for n, was in zip(cluster.nodes, full)), 90,

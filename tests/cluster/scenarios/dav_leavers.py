@@ -149,7 +149,7 @@ def removal(o):
     o.settle()
     o.ctl("backup", backup, "--plain")
     o.ctl("room", "remove", hall, "--yes")
-    o.ctl("user", "remove", ned, "--yes")
+    o.ctl("user", "erase", ned, "--yes")
     o.ctl("restore", backup, "--user", hall)
     user_add(o, "ned")
     becomes(lambda: sorted(field(text, "UID") for text in bookings(o)), ["cats", "old", "ongoing", "outsiders", "series", "strangers"],

@@ -113,7 +113,7 @@ def room(t, node, ann):
     check(booked() == ["weekly"], "--dry-run")
     leaves_out(node, "already booked", "calendar", "import", file, "--user", ROOM)
     check(booked() in (["first", "weekly"], ["second", "weekly"]), booked())
-    check("Calendars and contacts are deleted" in node.ctl("room", "remove", ROOM, "--preview").stdout, "the preview of a removal")
+    check("Calendars and contacts are deleted" in node.ctl("user", "erase", ROOM, "--preview").stdout, "the preview of a removal")
     fails(node, "give --name", "room", "set", ROOM)
     node.ctl("room", "set", ROOM, "--capacity", "0")
     node.ctl("calendar", "import", file, "--user", ANN, "--into", "work")

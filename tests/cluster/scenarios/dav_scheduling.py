@@ -285,7 +285,7 @@ def removed_organizer(o):
     private = meeting("private", boss, [ROOM], "CLASS:PRIVATE", start=times[2])
     load(o.node, "calendar", ROOM, private, imported=1)
     o.settle()
-    o.ctl("user", "remove", boss, "--yes")
+    o.ctl("user", "erase", boss, "--yes")
     heir = user_add(o, boss)
     becomes(lambda: [start for start in times if start in "".join(o.cat.items(room_calendar(o)).values())], [], "the bookings")
     same([book(o.ann, ANN, "freed" + start, start) for start in times], ["ACCEPTED"] * 3, "the freed room")

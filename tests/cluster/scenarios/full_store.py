@@ -129,7 +129,7 @@ def run(t):
         n.start()
     wait_for(lambda: full("state-full"), 60, lambda: f"after a restart: {cluster.members()}")
     pids = [n.pid() for n in cluster.nodes]
-    cluster.nodes[1].ctl("user", "remove", heavy, "--yes")
+    cluster.nodes[1].ctl("user", "erase", heavy, "--yes")
     start = time.monotonic()
     wait_for(lambda: full("ok"), 60, lambda: f"after a deletion: {cluster.members()}")
     t.say(f"restarted, one account removed: well after {time.monotonic() - start:.1f} s")

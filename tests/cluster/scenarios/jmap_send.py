@@ -153,7 +153,9 @@ def locks_and_removals(w, dee):
     dee.wait(submission, {BOB: "yes", FAR: "unknown"})
     _, item = w.held(dee, BOB, FAR)
     w.ctl("user", "remove", DEE, "--yes")
-    w.ctl("queue", "release", item, ok=False)
+    w.ctl("queue", "release", item)
+    wait_for(lambda: [row["state"] for row in w.delayed()] == ["held"], 90, lambda: f"it is not held: {w.delayed()}", every=0.3)
+    w.ctl("user", "erase", DEE, "--yes")
     wait_for(lambda: not w.delayed(), 90, w.delayed, every=0.2)
     same(w.mail(BOB, dee.name), [], "a removed user's message")
 

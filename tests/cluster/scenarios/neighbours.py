@@ -154,7 +154,7 @@ class Heavy:
 
     def remove(self):
         """The account goes with all its mail; what follows in the background is waited for."""
-        self.node.ctl("user", "remove", self.user, "--yes")
+        self.node.ctl("user", "erase", self.user, "--yes")
 
 
 def purged(cluster, neighbour):

@@ -268,8 +268,8 @@ def before_finalize(t, w):
     check(errors == [None, "overQuota"], f"two scheduled messages of which one fits: {errors}")
     w.ctl("user", "remove", ANN, "--yes")
     w.ctl("queue", "release", item)
-    bounces = wait_for(lambda: jmap_sending.World.mail(w, postmaster, name), 60, "the postmaster is not told", every=0.3)
-    check(b"removed or locked" in bounces[0], f"a removed user's scheduled message: {bounces}")
+    wait_for(lambda: [row["state"] for row in w.queue() if str(row["id"]) == str(item)] == ["held"], 60,
+             "a removed user's scheduled message is not held", every=0.3)
 
 
 def run(t):

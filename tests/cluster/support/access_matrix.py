@@ -148,6 +148,8 @@ LOSSES = {
     "removal": Loss([REMOVE], LOCKED_OUT, "Removal"),
     "address reused": Loss([REMOVE, outlive_clock_skew, lambda d: d.local_add(*d.local), Domain.sync, ADMINISTRATOR_AGAIN],
                            LOCKED_OUT - (LOCAL | DIRECTORY) | CONNECTIONS),
+    "user reinstated": Loss([outlive_clock_skew, REMOVE, each("user", "reinstate", "@"), ADMINISTRATOR_AGAIN], ENDED_BY_USER_RESTORE,
+                            "Removal, and `user reinstate`", users="local"),
     "user restored": Loss([outlive_clock_skew, restored_after()], ENDED_BY_USER_RESTORE, "Removal, and restore of the user", users="local"),
     "user restored after a reset": Loss([outlive_clock_skew, restored_after(passwords_set)], ENDED_BY_USER_RESTORE | LOCAL | APP,
                                         "Password reset, removal, and restore from an older backup", users="local"),
