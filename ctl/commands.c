@@ -145,7 +145,7 @@ static const struct command commands[] = {
     {"settings set", .secret = setting_value_read, .confirm = setting_confirm, .epilogue = setting_epilogue},
     {"sieve check", .run = ctl_sieve_check},
     {"sieve get", .run = ctl_sieve_get},
-    {"sieve put", .run = ctl_sieve_put},
+    {"sieve put", .file = sieve_preview_check, .run = ctl_sieve_put},
     {"sieve test", .run = ctl_sieve_test},
     {"status", .exit = status_exit},
     {"storage key export", .run = key_export_run, .notes_to_stderr = true},

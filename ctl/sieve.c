@@ -99,6 +99,17 @@ static enum ctl_exit script_upload(const struct options *o, struct slice text)
     return code;
 }
 
+int sieve_preview_check(struct options *o, struct err_detail *e)
+{
+    struct buf text = {0};
+    struct sieve_script *script = NULL;
+    int rc = o->preview ? script_file_load(arg(o, "file"), &text, &script, e) : 0;
+
+    sieve_script_unref(&script);
+    buf_close(&text);
+    return rc;
+}
+
 enum ctl_exit ctl_sieve_put(const struct options *o)
 {
     struct buf text = {0};

@@ -17,6 +17,8 @@ int script_file_load(const char *path, struct buf *text, struct sieve_script **s
 /* Reports an error about a file that the command line names. */
 enum ctl_exit ctl_file_fail(const struct options *o, int code, const char *error);
 
+/* For `sieve put --preview`, which does not send the script. */
+int sieve_preview_check(struct options *o, struct err_detail *e);
 /* For `user vacation`: replaces the argument "file" with the "text" that it contains. */
 int vacation_file_take(struct options *o, struct err_detail *e);
 

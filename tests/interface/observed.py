@@ -478,7 +478,8 @@ def members(s, n1, n2, n3, n4):
     s.ctl("cluster drill --yes --zone nowhere", 3)
     for verb in ("status", "cancel"):
         s.ctl(f"cluster drill {verb}", 3, "none was started")
-    for verb in ("--preview", "list", "clear"):
+    s.ctl("cluster drill --preview", 1, "it is not safe")
+    for verb in ("list", "clear"):
         s.ctl(f"cluster drill {verb}")
     s.ctl("node drain", node="n3")
     s.ctl("alert list", until=lambda data: data["alerts"])

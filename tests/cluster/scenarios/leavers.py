@@ -268,7 +268,7 @@ def old_logins(t, node):
     node.ctl("oidc", "set", "sso.example", "--issuer", provider.issuer, "--audience", "mail")
     for user in old, rival:
         user_add(node, user)
-    asked = [effects(node, f"oidc set {domain} --audience other") for domain in ("sso.example", OWN)]
+    asked = [effects(node, f"oidc set {domain} --issuer {provider.issuer} --audience other") for domain in ("sso.example", OWN)]
     check(asked == [{"oidc-changed": (2, 0)}, {}], asked)
     secret = ask(node, "user", "app-password", "add", old, "Phone")["password"]
     created = shown(node, old)["created_ms"] // 1000

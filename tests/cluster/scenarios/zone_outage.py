@@ -9,7 +9,7 @@ from support.cluster import PASSWORD, UNAVAILABLE, check, wait_for
 from support.health import wait_readiness
 from support.jmap import Jmap, MethodError
 from support.mail import Imap
-from support.mailctl import ask
+from support.mailctl import ask, outcome
 from support.modseq_offset import RECOVERED_MODSEQ, inbox, modseqs_offset
 from support.web import origin
 from support.zones import ACKNOWLEDGED, DOMAIN, READY, READ_ONLY, Sites, imap_outcome, message, with_message
@@ -117,8 +117,9 @@ def reading_works(sites, requests):
     reader.select("INBOX")
     reader.do("FETCH 1 BODY[]")
     check(imap_outcome(reader, "CLOSE") == ACKNOWLEDGED, "a reader cannot close a mailbox")
-    for words in ("export",), ("trace", sites.user), ("undelete", "list", requests.owner), ("user", "forward", sites.user):
+    for words in ("export",), ("undelete", "list", requests.owner), ("user", "forward", sites.user):
         node.ctl(*words)
+    check(outcome(node, "trace", sites.user)["steps"], "the trace lacks the records of the nodes that are left")
 
 
 def dry_runs_work(requests):
