@@ -32,8 +32,9 @@ static json_t *report_json(const struct probe_report *r)
             admin_note(data, json_sprintf("A paired cluster answered for %s, so the probe did not log in.",
                                           probe_protocol_name(i)));
         else if (r->sample.results[i].state == PROBE_DOWN && !r->details[i].has_passed)
-            admin_note(data, json_sprintf("The check of %s has never passed, so its failure is no outage.",
-                                          probe_protocol_name(i)));
+            admin_note(data,
+                       json_sprintf("The check of %s has never passed, so its failure does not count as downtime.",
+                                    probe_protocol_name(i)));
     }
     if (r->accepts_self_signed)
         admin_note(data,
@@ -66,7 +67,7 @@ ADMIN_OPERATION(probe_run, 56, probe_run,
     .summary = "Test the mail service from this node, as a user would",
     .about = "Runs the built-in probe now: it submits a message, reads it by IMAP, logs in to POP3, opens HTTPS, sends "
              "a message to the SMTP port and logs in to DAV, at the address of the setting `clients.server`. The setting `probe` must be `yes`. The command needs no quorum, "
-             "and exits with 1 unless all offered protocols work. Inbound SMTP and DAV count only once they have passed. "
+             "and exits with 1 unless all offered protocols work, over both IPv4 and IPv6 if the address has both. "
              "In JSON, `checks` has all protocols, and `protocols` the first four.",
     .manual = "guide/monitoring.md",
     .examples = "mailctl probe\n",

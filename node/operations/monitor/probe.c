@@ -84,10 +84,10 @@ static bool has_never_passed(const struct probe_report *r, enum probe_protocol i
     return r->sample.results[i].state == PROBE_DOWN && !r->details[i].has_passed;
 }
 
-static struct probe_sample sample_counted(const struct probe_report *r, enum probe_protocol first_excused)
+static struct probe_sample sample_counted(const struct probe_report *r)
 {
     struct probe_sample s = r->sample;
-    for (unsigned i = first_excused; i < PROBE_PROTOCOLS; i++)
+    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
         if (has_never_passed(r, i))
             s.results[i] = (struct probe_result){.state = PROBE_NOT_MEASURED};
     return s;
@@ -95,8 +95,7 @@ static struct probe_sample sample_counted(const struct probe_report *r, enum pro
 
 bool probe_report_is_good(const struct probe_report *report)
 {
-    struct probe_sample s = sample_counted(report, PROBE_SMTP);
-    return has_success(&s) && first_failure(&s) == PROBE_PROTOCOLS;
+    return has_success(&report->sample) && first_failure(&report->sample) == PROBE_PROTOCOLS;
 }
 
 /* Names all failed protocols, and the first one's reason. */
@@ -190,6 +189,7 @@ static void client_prepare(struct probe *p, struct probe_client *c)
     if (c->timeout_ms > TIMEOUT_MAX_MS)
         c->timeout_ms = TIMEOUT_MAX_MS;
     c->trust = trust_get(p);
+    c->needs_each_family = !p->plan.is_local;
     c->accepts_self_signed = true; /* while the node itself has nothing better, which is a problem of its own */
     tls_each(p->tls, generated_find, &c->accepts_self_signed);
 }
@@ -319,7 +319,7 @@ static void round_end(struct probe *p, struct round *r)
     quorum_require(&r->report);
     p->ended++;
     p->last = r->report;
-    p->counted = sample_counted(&r->report, 0);
+    p->counted = sample_counted(&r->report);
     p->is_good = first_failure(&p->counted) == PROBE_PROTOCOLS && (has_success(&p->counted) || !r->excused);
     failures_count(p, r);
     const bool is_local = r->paths >> PROBE_PATH_LOCAL & 1;

@@ -78,7 +78,7 @@ struct probe_report {
         bool is_paired;  /* a paired cluster answered, where the probe cannot log in */
     } details[PROBE_PROTOCOLS];
 };
-/* At least one protocol is up, and none has failed. Inbound SMTP and DAV count only once they have passed. */
+/* At least one protocol is up, and none has failed. */
 bool probe_report_is_good(const struct probe_report *report);
 /* Asks for a round now, and returns its number. */
 uint64_t probe_request(struct probe *p);

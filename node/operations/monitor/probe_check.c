@@ -16,10 +16,13 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define SET(c, option, value) LIBCURL_SET(&(c)->curl, option, value)
 
 enum { ABORT_POLL_MS = 1 };
+/* The target's addresses are tried in groups, with a session each. GROUP_REST is used only if the others are empty. */
+enum address_group { GROUP_IPV4, GROUP_IPV6, GROUP_REST, GROUPS };
 
 struct probe_check {
     struct probe_client *client;
@@ -179,12 +182,24 @@ static bool is_aborted(void *arg)
     return atomic_load(&((struct probe_check *)arg)->aborted);
 }
 
-static void host_resolve(struct probe_check *c, struct slice name, struct buf *list)
+/* A family to which this machine has no route cannot be measured here. Connecting a UDP socket sends nothing. */
+static enum address_group group_of(const struct probe_check *c, union resolver_address address)
+{
+    address = resolver_address_with_port(address, c->target->port);
+    const int fd = c->client->needs_each_family ? socket(address.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
+    const bool has_route = fd >= 0 && connect(fd, &address.any, sizeof address) == 0;
+    if (fd >= 0)
+        close(fd);
+    return !has_route ? GROUP_REST : address.any.sa_family == AF_INET6 ? GROUP_IPV6 : GROUP_IPV4;
+}
+
+static void host_resolve(struct probe_check *c, struct slice name, struct buf groups[GROUPS])
 {
     struct resolver_answer found;
     char address[INET6_ADDRSTRLEN], *host = mem_strndup(name);
     resolver_wait(host, (struct resolver_wait_options){.abandoned = is_aborted, .arg = c}, &found);
     for (unsigned i = 0; i < found.n; i++) {
+        struct buf *list = &groups[group_of(c, found.addresses[i])];
         resolver_address_text(&found.addresses[i], address);
         const bool is_here = domain_address_is_loopback(address) || inside_machine(address);
         c->path = is_here || c->path == PROBE_PATH_LOCAL ? PROBE_PATH_LOCAL : PROBE_PATH_REMOTE;
@@ -209,21 +224,14 @@ static void addresses_rotate(struct buf *list, unsigned n)
 }
 
 /* libcurl connects to a placeholder that has these addresses. The URL's host is only for SNI and the Host header. */
-static int addresses_set(struct probe_check *c)
+static void addresses_set(struct probe_check *c, struct buf *list)
 {
-    struct buf list = {0};
-    for (struct slice rest = slice_str(c->target->hosts), host; (host = slice_word(&rest)).n > 0;)
-        host_resolve(c, host, &list);
-    if (buf_len(&list) == 0)
-        return ERR_UNAVAILABLE;
-    addresses_rotate(&list, c->client->first_address);
+    addresses_rotate(list, c->client->first_address);
     libcurl_list_add(&c->connect_to, "::server.invalid:");
-    libcurl_list_add(&c->resolve, "server.invalid:%u:%.*s", c->target->port, (int)buf_len(&list),
-                     (const char *)buf_slice(&list).p);
-    buf_close(&list);
+    libcurl_list_add(&c->resolve, "server.invalid:%u:%.*s", c->target->port, (int)buf_len(list),
+                     (const char *)buf_slice(list).p);
     SET(c, CURLOPT_CONNECT_TO, c->connect_to);
     SET(c, CURLOPT_RESOLVE, c->resolve);
-    return 0;
 }
 
 static void login_set(struct probe_check *c)
@@ -405,23 +413,53 @@ static int dav_check(struct probe_check *c)
 
 /* ---- the thread ---- */
 
-static void *check_run(void *arg)
+static int session_run(struct probe_check *c, struct buf *addresses)
 {
     static int (*const checks[PROBE_PROTOCOLS])(struct probe_check * c) = {
         [PROBE_SUBMISSION] = submission_check, [PROBE_IMAP] = imap_check, [PROBE_POP3] = pop3_check,
         [PROBE_HTTPS] = https_check,           [PROBE_SMTP] = smtp_check, [PROBE_DAV] = dav_check};
-    struct probe_check *c = arg;
-    pthread_setname_np(pthread_self(), "probe");
+    c->refusal[0] = 0;
+    c->is_declined = false;
+    c->peer = PROBE_PEER_UNTAGGED;
     libcurl_request_begin(&c->curl, "merlion-probe");
     options_set(c);
-    c->status = addresses_set(c);
-    if (c->status == 0)
-        c->status = checks[c->protocol](c);
-    c->ms = clock_steady_ms() - c->began_ms;
+    addresses_set(c, addresses);
+    int rc = checks[c->protocol](c);
     libcurl_request_close(&c->curl);
     curl_slist_free_all(c->connect_to);
     curl_slist_free_all(c->resolve);
     curl_slist_free_all(c->recipients);
+    c->connect_to = c->resolve = c->recipients = NULL;
+    return rc;
+}
+
+static int groups_run(struct probe_check *c, struct buf groups[GROUPS])
+{
+    const bool has_ipv4 = buf_len(&groups[GROUP_IPV4]) > 0, has_ipv6 = buf_len(&groups[GROUP_IPV6]) > 0;
+    if (!has_ipv4 || !has_ipv6) {
+        struct buf *only = &groups[has_ipv4 ? GROUP_IPV4 : has_ipv6 ? GROUP_IPV6 : GROUP_REST];
+        return buf_len(only) > 0 ? session_run(c, only) : ERR_UNAVAILABLE;
+    }
+    for (unsigned i = GROUP_IPV4; i <= GROUP_IPV6; i++) {
+        const int rc = session_run(c, &groups[i]);
+        const struct err_detail why = c->why;
+        if (rc)
+            return err_set(&c->why, rc, "over %s: %s", i == GROUP_IPV4 ? "IPv4" : "IPv6", why.text);
+    }
+    return 0;
+}
+
+static void *check_run(void *arg)
+{
+    struct probe_check *c = arg;
+    struct buf groups[GROUPS] = {};
+    pthread_setname_np(pthread_self(), "probe");
+    for (struct slice rest = slice_str(c->target->hosts), host; (host = slice_word(&rest)).n > 0;)
+        host_resolve(c, host, groups);
+    c->status = groups_run(c, groups);
+    c->ms = clock_steady_ms() - c->began_ms;
+    for (unsigned i = 0; i < GROUPS; i++)
+        buf_close(&groups[i]);
     atomic_store(&c->ended, true);
     return NULL;
 }

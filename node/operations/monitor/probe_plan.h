@@ -11,7 +11,7 @@ enum { PROBE_INTERVAL_S_MAX = 60, PROBE_HOSTS_SIZE = 256 };
 struct probe_target {
     uint16_t port; /* 0: the protocol is not offered */
     bool starttls;
-    char hosts[PROBE_HOSTS_SIZE]; /* names or addresses with spaces between them; any one of them may answer */
+    char hosts[PROBE_HOSTS_SIZE]; /* names or addresses with spaces between them; any one of a family may answer */
 };
 
 struct probe_plan {

@@ -4,7 +4,8 @@ import re
 import socket
 import subprocess
 
-from support.cluster import TOP, check, free_base, wait_for
+from support.cluster import TOP, Skipped, check, free_base, wait_for
+from support.forward import Forward
 from support.health import holds_for, wait_metric, wait_no_problem, wait_page_problem, wait_problem
 from support.https import Https
 from support.network import Network
@@ -69,6 +70,22 @@ def wrong_name_and_silence(t, cluster, balancer):
     node.ctl("settings", "set", "clients.server", server_setting(balancer))
     node.ctl("settings", "set", "probe.via", "")
     t.say("a wrong name and a silent port are noticed")
+
+
+def both_families(t, cluster, balancer):
+    """The load balancer listens only on IPv4. Forwarders add IPv6, for all protocols but IMAP."""
+    node = cluster.nodes[0]
+    try:
+        forwards = [Forward(("::1", port), [(balancer.host, port)]) for name, port in balancer.port.items() if name != "imaps"]
+    except OSError as e:
+        raise Skipped(f"it needs IPv6 on the loopback interface: {e}") from e
+    t.cleanups += [forward.end for forward in forwards]
+    node.ctl("settings", "set", "probe.via", "127.0.0.1 ::1")
+    report = wait_probe(node, "down", "over IPv6: cannot connect", submission="up", pop3="up", https="up")
+    check(report["exit"] == 1, "mailctl probe succeeds while IMAP fails over IPv6")
+    wait_metric(node, 'probe_success{protocol="imap"}', lambda value: value == 0)
+    node.ctl("settings", "set", "probe.via", "")
+    t.say("a protocol that works over IPv4 only is down")
 
 
 def nodes_lost(t, cluster, network):
@@ -139,6 +156,8 @@ def run(t):
     turned_on(t, cluster, balancer)
     heartbeat = heartbeat_start(t, cluster)
     wrong_name_and_silence(t, cluster, balancer)
+    with t.part("IPv6"):
+        both_families(t, cluster, balancer)
     nodes_lost(t, cluster, network)
     balancer_dead(t, cluster, balancer, heartbeat)
     certificates(t, cluster)

@@ -114,7 +114,7 @@ def before_the_move(t, node, public, hooks):
 
 def behind_a_gateway(t, node, public, hooks):
     public.leads.update(dict.fromkeys(("submissions", "imaps", "pop3s", "https"), CLUSTER))
-    check(wait_checks(node, "up", smtp="down")["exit"] == 0, "a gateway on port 25 fails mailctl probe")
+    check(wait_checks(node, "up", smtp="down")["exit"] == 1, "mailctl probe succeeds although port 25 leads to a gateway")
     wait_for(lambda: "for smtp (" in notice(node), 60, lambda: f"the notice is {notice(node)!r}")
     wait_heartbeat(hooks)
     wait_for(lambda: rows(node).get("dav", {}).get("up_ms"), 60, "DAV is not measured")

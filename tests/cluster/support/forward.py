@@ -7,7 +7,7 @@ class Forward(threading.Thread):
     def __init__(self, address, backends):
         super().__init__(daemon=True)
         self.backends, self.at = list(backends), 0
-        self.listener = socket.create_server(address, backlog=256)
+        self.listener = socket.create_server(address, family=socket.AF_INET6 if ":" in address[0] else socket.AF_INET, backlog=256)
         self.start()
 
     def run(self):
