@@ -159,7 +159,8 @@ static void survivor_recover(struct nemesis *n)
     struct text out = {0};
     node_signal(SURVIVOR, SIGTERM);
     node_wait(SURVIVOR, STOP_MS);
-    if (node_recover(SURVIVOR, &out) != 0)
+    const int status = node_recover(SURVIVOR, &out);
+    if (status != 0 && status != 3) /* 3: bodies are missing; the workloads tell whether any was acknowledged */
         nemesis_unmet(n, "maild recover --lead fails: %.800s", out.p);
     else
         say("  n%d is recovered:\n%s", SURVIVOR, out.p);

@@ -63,6 +63,8 @@ static const char help[] =
     "SIGTERM transfers leadership, lets sessions finish and stops the node. SIGHUP reloads the TLS certificates,\n"
     "log_level and log_format from FILE.\n"
     "Exit codes: 0 stopped, 1 failed to start, 2 usage or configuration error, 70 storage failure or internal error.\n"
+    "recover, reset and skip exit with 2 if they have only shown what they would do, and recover --lead with 3 if the\n"
+    "recovered node lacks message bodies.\n"
     "See maild(8), maild.conf(5), mailctl(1).\n";
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2 };

@@ -31,6 +31,13 @@ def own_libraries_forget(root):
     subprocess.run(["ldconfig", "-r", root], check=True)
 
 
+def expected_status(command, said):
+    """Of a command in a runbook. The first maild recover only shows, and the second can find that bodies are missing."""
+    if not re.search(r"\bmaild recover\b", command):
+        return 0
+    return 2 if "--lead" not in command else 3 if "message bodies are missing" in said else 0
+
+
 class Machine:
     patience_s = 120  # for a command with input
 
@@ -111,7 +118,7 @@ class Machine:
         check(self.output(show) == before, "a failed run has changed maild.conf")
 
     def done(self, command, code, said):
-        if code != 0:
+        if code != expected_status(command, said):
             log = "\n".join(self.output("journalctl -u maild -n 30 -o cat --no-pager"))
             raise Failure(f"{self.name}# {command}\n{said[-3000:]}\nended with {code}; what maild logged:\n{log}")
         return said

@@ -170,7 +170,7 @@ void recover_notes_make(struct store *s, struct buf *out)
         buf_append_str(out,
                        "\nThis node alone cannot meet acknowledge.zones = 2, so it will refuse new mail and changes. "
                        "To accept them\n"
-                       "before a node in another zone has joined, run: mailctl settings set acknowledge.zones 1\n");
+                       "before a node in another zone has joined, run: mailctl settings set acknowledge.zones auto\n");
     if (store_unconfirmed(v))
         buf_append_str(
             out, "\nNo domain accepts writes until the paired clusters have confirmed that it has not moved. If one "
@@ -178,13 +178,14 @@ void recover_notes_make(struct store *s, struct buf *out)
     store_view_close(&v);
 }
 
-/* With the whole log applied, this count is final. */
-static void outcome_tell(const struct config *c, struct store *s)
+/* With the whole log applied, this count is final. Returns whether the node has all bodies. */
+static bool outcome_tell(const struct config *c, struct store *s)
 {
     struct buf notes = {0};
     struct count n = {0};
     struct err_detail e = {""};
-    if (bodies_count(c, s, &n, &e) != 0)
+    const bool is_counted = bodies_count(c, s, &n, &e) == 0;
+    if (!is_counted)
         printf("\nThe message bodies could not be counted: %s. Run maild check.\n", e.text);
     else if (n.lacking)
         printf("\nWARNING: %llu of %llu message bodies are missing, so those messages cannot be read. Restore them "
@@ -196,6 +197,7 @@ static void outcome_tell(const struct config *c, struct store *s)
     recover_notes_make(s, &notes);
     printf("%.*s", (int)buf_len(&notes), (const char *)buf_slice(&notes).p);
     buf_close(&notes);
+    return is_counted && n.lacking == 0;
 }
 
 static int take_over(const struct config *c)
@@ -207,18 +209,17 @@ static int take_over(const struct config *c)
         rc = marker_set(c->data, true, &e);
     if (rc == 0)
         rc = replication_recover(c->data, c->peer_advertise, s, &e);
-    if (rc == 0) {
+    if (rc == 0)
         offline_audit(c, "maild recover", "--lead");
-        outcome_tell(c, s);
-    }
+    const bool is_complete = rc == 0 && outcome_tell(c, s);
     store_close(&s);
     if (rc || marker_set(c->data, false, &e))
         return refuse(e.text);
     printf("\n"
            "%s is now a single-node cluster. Start maild, then add nodes: mailctl node add NAME ADDRESS.\n"
-           "Before a former member rejoins, run this on it: maild reset\n" RECOVER_RENEWED,
+           "Before a former member rejoins, run this on it: maild reset --yes\n" RECOVER_RENEWED,
            c->name);
-    return RECOVER_DONE;
+    return is_complete ? RECOVER_DONE : RECOVER_INCOMPLETE;
 }
 
 /* The other members may have come back and accepted mail since the interruption. */
@@ -273,9 +274,9 @@ int recover_command(const struct config *c, bool lead)
                "the highest term and, within that term, the highest entry. On that node, run:\n\n"
                "    maild recover --config %s --lead\n\n"
                "This makes it a single-node cluster. The other nodes are removed permanently, and must be reset\n"
-               "(maild reset) before they rejoin.\n",
+               "(maild reset --yes) before they rejoin.\n",
                c->path);
-        return RECOVER_DONE;
+        return RECOVER_SHOWN;
     }
     return take_over(c);
 }

@@ -5,7 +5,8 @@
 
 #include "node/core/config/config.h"
 
-enum { RECOVER_DONE = 0, RECOVER_REFUSED = 1 };
+/* SHOWN: the command has only said what it would do. INCOMPLETE: the node is recovered, but may lack message bodies. */
+enum { RECOVER_DONE = 0, RECOVER_REFUSED = 1, RECOVER_SHOWN = 2, RECOVER_INCOMPLETE = 3 };
 
 int recover_command(const struct config *c, bool lead);
 int reset_command(const struct config *c, bool yes);

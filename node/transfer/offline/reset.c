@@ -49,7 +49,7 @@ int reset_command(const struct config *c, bool yes)
             "Reset a node only if the cluster is healthy without it. Nothing was changed. To proceed, run:\n\n"
             "    maild reset --config %s --yes\n",
             c->name, c->data, c->path);
-        return RECOVER_DONE;
+        return RECOVER_SHOWN;
     }
     size_t n = (size_t)snprintf(to, sizeof to - 20, "%s/before-reset-", c->data);
     gmtime_r(&now, &tm);

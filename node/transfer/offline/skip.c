@@ -5,6 +5,7 @@
 #include "node/transfer/offline/audit.h"
 
 #include "node/transfer/offline/folder.h"
+#include "node/transfer/offline/recover.h"
 #include "replication/offline.h"
 #include "store/store.h"
 
@@ -81,6 +82,7 @@ static int skip_record(const char *data, struct outcome *o)
     return rc;
 }
 
+/* Returns 0, RECOVER_SHOWN or an error. */
 static int skip(const struct config *c, const char *which, struct outcome *o)
 {
     char name[48];
@@ -100,7 +102,7 @@ static int skip(const struct config *c, const char *which, struct outcome *o)
             "Command %s (%s) fails: %s.\nNothing was changed. To skip it, run this on every node that stops there:\n\n"
             "    maild skip %s --config %s\n",
             name, o->trial.operation, why, name, c->path);
-        return 0;
+        return RECOVER_SHOWN;
     }
     if (strcmp(which, name) != 0)
         return err_set(&o->e, ERR_INVALID, "the first command that fails on this node is %s, not %s", name, which);
@@ -124,10 +126,10 @@ int skip_command(const struct config *c, const char *which)
         return 1;
     }
     int rc = skip(c, which, o);
-    if (rc)
+    if (rc < 0)
         fprintf(stderr, "maild: %s\n", o->e.text);
     else if (which)
         offline_audit(c, "maild skip", which);
     munmap(o, sizeof *o);
-    return rc != 0;
+    return rc < 0 ? RECOVER_REFUSED : rc;
 }

@@ -26,6 +26,9 @@ def resumed(cluster, user):
     said = p.communicate(timeout=60)[0]
     check(p.returncode == 1 and "ANSWERS" in said and "maild reset" in said, f"resumed against a working majority: {said}")
     os.remove(marker)
+    p = maild(cluster, first, "reset")
+    said = p.communicate(timeout=60)[0]
+    check(p.returncode == 2 and "Nothing was changed" in said, f"maild reset without --yes exits with {p.returncode}: {said}")
     first.start()
     cluster.wait_well()
     c = Imap(first, user)

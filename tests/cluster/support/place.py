@@ -12,7 +12,7 @@ from support.cluster import TOP, check, wait_for
 from support.mail import Imap
 
 sys.path.append(os.path.join(TOP, "tests", "package"))
-from machine import Machine  # noqa: E402
+from machine import Machine, expected_status  # noqa: E402
 
 STATUS = "mailctl status"  # ends with 1 when something is wrong: in a recipe it often is
 
@@ -47,7 +47,8 @@ class Place(Machine):
         return ["env", f"PATH={self.cluster.build}:{os.environ['PATH']}", f"MERLION_SOCKET={self.node.admin}", "bash", "-c", self.here(command)]
 
     def done(self, command, code, said):
-        check(code == 0 or (code == 1 and command == STATUS), f"{self.name}# {command}\n{said}\nended with {code}; {self.node.log_tail()}")
+        check(code == expected_status(command, said) or (code == 1 and command == STATUS),
+              f"{self.name}# {command}\n{said}\nended with {code}; {self.node.log_tail()}")
         return said
 
     def feed(self, command, text):
