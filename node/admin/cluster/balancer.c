@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "io/resolver.h"
 #include "node/core/settings/settings.h"
+#include "node/operations/balancers/view.h"
 #include "node/operations/balancers/ways.h"
 #include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/readiness.h"
@@ -110,8 +111,12 @@ static void balancer_status(struct admin_call *c)
     s.nodes = json_array();
     store_member_each(v, member_add, &s);
     json_t *data = json_pack("{s:o, s:o}", "services", services, "nodes", s.nodes);
+    const json_t *view = ways_view(c->host->services->ways);
+    int failing = 0; /* a load balancer has the state of its worst way in */
+    for (size_t i = 0; i < json_array_size(view); i++)
+        failing += strcmp(json_get_text(json_array_get(view, i), "state"), WAY_FAILS) == 0;
     if (strcmp(c->request.verb->name, "balancer status") == 0) /* merlion-balancer.service keeps asking for the rest */
-        json_object_set_new(data, "balancers", json_deep_copy(ways_view(c->host->services->ways)));
+        json_object_update_new(data, json_pack("{s:o*, s:i}", "balancers", json_deep_copy(view), "failing", failing));
     else
         json_object_set_new(data, "read_only", json_boolean(!setting_equals(v, SETTING_QUORUM_LOSS_READ, "off")));
     admin_ok(c, data);
@@ -140,15 +145,16 @@ ADMIN_OPERATION(balancer_status, 135, balancer_status,
              "balancer itself, and HAS IT shows where that address is now.\n\n"
              "The second has the ways in: each load balancer, address and port, standbys included. A way `works` only if another "
              "node, the WITNESS, has just reached it. Otherwise it `fails` or is `not-tested`, and the cause and the fix follow. "
-             "The exit status does not depend on them. `mailctl cluster drill` proves what these tests cannot.\n\n"
+             "The exit status is 1 if a way fails. `mailctl cluster drill` proves what these tests cannot.\n\n"
              "With --json, the result also has each node's ports, for configuring another kind of load balancer.",
     .manual = "guide/load-balancers.md",
     .examples = "mailctl balancer status\n",
     .rows = "nodes",
     .columns = {{"name", "NODE", ADMIN_TEXT}, {"zone", "ZONE", ADMIN_TEXT}, {"address", "ADDRESS", ADMIN_TEXT},
                 {"shared_address", "SHARED ADDRESS", ADMIN_TEXT}, {"holds", "HAS IT", ADMIN_TEXT}},
+    .fails_if = "failing",
     .route = {"GET", "/balancers",
-              "{services:[{name, protocol, port:int, takes_mail:bool}], nodes:[{name, zone, self:bool, known:bool, shared_address, "
+              "{failing:int, services:[{name, protocol, port:int, takes_mail:bool}], nodes:[{name, zone, self:bool, known:bool, shared_address, "
               "holds:bool|null, address, health?:" ENDPOINT ", listeners:{*:" ENDPOINT "}}], balancers:[{name, kind, address, "
               "shared_address, state, holds:bool|null, keepalived, uses:[string], unused:[string], cause, fix, ways:[{address, "
               "family, port:int, service, state, witness:string|null, age_ms:int|null, cause, fix, only_shared?:bool, only_node?}]}]}"},

@@ -1,6 +1,7 @@
 /* `node jobs`: collects the state of the background jobs from the nodes. It needs no quorum. Main loop. */
 #include "base/json.h"
 #include "node/admin/steps.h"
+#include "protocol/admin/result.h"
 
 enum { ASK_MS = 5000 };
 
@@ -24,6 +25,8 @@ static void answers_report(struct admin_call *c, struct store_view *v, const str
         if (!only[0] || strcmp(only, json_string_value(node)) == 0)
             answer_add(result, node, buf_slice(&q->answers[i].bytes));
     }
+    if (json_array_size(json_object_get(result, "unreached")) > 0)
+        admin_incomplete(result, json_string("The jobs of nodes that did not answer are missing: see mailctl status."));
     if (json_array_size(json_object_get(result, "jobs")) > 0 || !only[0])
         admin_ok(c, json_incref(result));
     else if (json_array_size(json_object_get(result, "unreached")) > 0)

@@ -113,7 +113,8 @@ def run(t):
     leader.kill()
     last = next(node for node in rest if node is not leader)
     wait_for(lambda: jobs(last, last)["audit"]["waits_for"] == "a quorum", 60, "without a quorum, a job that writes goes on", every=0.3)
-    check(len(json.loads(last.ctl("node", "jobs", "--json").stdout)["unreached"]) == 2, "nodes that are down are not named")
+    partial = last.ctl("node", "jobs", "--json", ok=False)
+    check(partial.returncode == 1 and len(json.loads(partial.stdout)["unreached"]) == 2, "nodes that are down are not named")
     check(last.ctl("node", "jobs", leader.name, ok=False).returncode, "success without an answer")
     if not t.quick:
         time.sleep(75)

@@ -4,6 +4,7 @@ import collections
 import dataclasses
 import fnmatch
 import itertools
+import json
 import os
 import re
 import threading
@@ -162,6 +163,9 @@ def standby_breaks(t, lan, name, fault):
              lambda: f"{name} at {standby.name} is not named: {notices(holder)}", 0.5)
     t.say(f"standby, {name}: named after {time.monotonic() - began:.0f} s")
     check(all(n["nodes"][0] == standby.name for n in notices(holder)), f"{name}: another node is blamed: {notices(holder)}")
+    status = holder.run("mailctl balancer status --json")
+    fails = any(way["state"] == "fails" for b in json.loads(status.stdout)["balancers"] for way in b["ways"])
+    check(status.returncode == int(fails), f"{name}: balancer status exits with {status.returncode}: {status.stdout}")
     check(holder.works("mailctl node ok-to-stop"), f"{name}: the holder may not stop, although a good standby is left")
     fault.repair(standby)
     check(wait_sound(lan) is holder and moves(lan) == moved, f"{name}: the address has moved")
