@@ -352,13 +352,11 @@ static bool waits_before_printing(const struct options *o)
     return o->wait && command_of(o)->prints_after_wait;
 }
 
-/* The warning that comes with `reconfiguring` is outdated after the wait. Only that of `one_zone` follows it. */
+/* The removal is complete after the wait. */
 static int removal_wait(const struct options *o, json_t *data, struct err_detail *detail)
 {
-    json_t *notes = json_object_get(data, "notes");
-
     if (json_object_del(data, "reconfiguring") == 0)
-        json_array_remove(notes, json_array_size(notes) - (json_object_get(data, "one_zone") ? 2 : 1));
+        json_object_del(data, "incomplete");
     return wait_for(o, NULL, detail);
 }
 

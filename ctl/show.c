@@ -309,7 +309,12 @@ static void zones_foot(const json_t *zones, struct buf *out)
     bool two = json_get_int(zones, "required") == 2;
 
     if (count > 1 || two)
-        buf_printf(out, "\nZones: %lld, and acknowledge.zones is %d\n", (long long)count, two ? 2 : 1);
+        buf_printf(out, "\nZones: %lld, and a write must be in %d (acknowledge.zones)\n", (long long)count,
+                   two ? 2 : 1);
+    if (count == 2 && two)
+        buf_append_str(out,
+                       "Each write waits for both zones, and mail is deferred while either is away. A tiebreaker in "
+                       "a third zone avoids these pauses.\n");
 }
 
 static void status_foot(const json_t *data, struct buf *out)

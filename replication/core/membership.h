@@ -55,6 +55,9 @@ unsigned zone_voters(struct replication *r, uint64_t id);
  * too many? */
 bool zone_gains(struct replication *r, struct store_view *v, const struct peer *standby);
 bool zone_spares(struct replication *r, struct store_view *v, const struct peer *voter);
+/* Are the voters in exactly two zones? If they were, a zone whose votes standbys have taken during an outage still counts, until
+ * its members are removed or pinned to another role. */
+bool zone_layout_is_two(struct replication *r, struct store_view *v, bool was_two);
 /* A member's place in leader.prefer: the lower, the better. */
 unsigned zone_rank(struct replication *r, uint64_t id);
 /* To whom the operator would rather have the lead go, now; 0: nobody. */

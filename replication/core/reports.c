@@ -131,6 +131,7 @@ static void publish(struct replication *r, int64_t now)
                                    .disk_ms = latency_sustained(&r->slow.disk),
                                    .cpu_ms = latency_sustained(&r->slow.cpu),
                                    .zones = r->lag.zones,
+                                   .two_zones = r->zone_rule.two_zones,
                                    .zones_wanted = r->zone_rule.wanted,
                                    .zone_away = r->zone_rule.away,
                                    .zone_degraded = r->zone_rule.degraded,

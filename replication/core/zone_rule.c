@@ -1,4 +1,4 @@
-/* The two-zone rule (acknowledge.zones = 2). Core thread.
+/* The two-zone rule (acknowledge.zones = 2, or auto while the voters are in two zones). Core thread.
  *
  * libraft commits on a plain majority, so the rule holds back the result of a write (propose.c) until the zone index has reached
  * it. The zone index is the highest committed index that replicas in two zones have on disk. The leader computes it from the
@@ -9,13 +9,15 @@
  *       ▲                          │                                                           │
  *       └──────────────────────────┴───────────── a second zone has caught up ◄────────────────┘
  *
- * The leader records the degraded state in the log, so it survives elections and restarts. */
+ * The leader records the degraded state and the two-zone layout in the log, so both survive elections and restarts. */
 #include "replication/core/membership.h"
 
 #include "base/clock.h"
+#include "store/safe_defaults.h"
 
 #define DEGRADED_SETTING "member.degraded"
 #define INDEX_SETTING "member.zone_index"
+#define LAYOUT_SETTING "member.two_zones"
 
 enum { LAG_AWAY_MS = 5000, FORMAT_INDEX_RECORD = 5 };
 
@@ -54,7 +56,10 @@ static uint64_t number_get(struct store_view *v, const char *name, uint64_t max)
 void zone_rule_load(struct replication *r, struct store_view *v)
 {
     struct zone_rule *z = &r->zone_rule;
-    z->wanted = number_get(v, ZONES_SETTING, UINT8_MAX) >= 2;
+    const uint64_t chosen = number_get(v, ZONES_SETTING, UINT8_MAX); /* 0: auto */
+    z->two_zones_recorded = number_get(v, LAYOUT_SETTING, 1) != 0;
+    z->two_zones = zone_layout_is_two(r, v, z->two_zones_recorded);
+    z->wanted = chosen ? chosen >= 2 : z->two_zones && store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
     z->degrade_after_ms = (int64_t)number_get(v, ZONES_DEGRADE_SETTING, ZONES_DEGRADE_MAX_S) * 1000;
     z->degraded_recorded = number_get(v, DEGRADED_SETTING, 1) != 0;
     bool degraded = z->wanted && z->degrade_after_ms != 0 && z->degraded_recorded;
@@ -260,6 +265,15 @@ static bool index_record(struct replication *r, struct store_view *v)
     return true;
 }
 
+static bool layout_record(struct replication *r, struct store_view *v)
+{
+    const struct zone_rule *z = &r->zone_rule;
+    if (z->two_zones == z->two_zones_recorded || store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS)
+        return false;
+    membership_record(r, LAYOUT_SETTING, z->two_zones ? "1" : "");
+    return true;
+}
+
 bool zone_rule_records(struct replication *r, struct store_view *v, int64_t now)
 {
     if (store_view_format(v) < STORE_FORMAT_ZONES)
@@ -271,5 +285,5 @@ bool zone_rule_records(struct replication *r, struct store_view *v, int64_t now)
         if (p->is_member && membership_status_is_fresh(p, now) && zone_record(r, v, p->id, p->status.zone))
             return true;
     }
-    return degraded_record(r, now) || lag_record(r, now) || index_record(r, v);
+    return layout_record(r, v) || degraded_record(r, now) || lag_record(r, now) || index_record(r, v);
 }

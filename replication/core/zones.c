@@ -5,6 +5,7 @@
  *
  * Who does not say where it is, stands alone; so nothing of this happens without zones. */
 #include "replication/core/membership.h"
+#include "replication/zone_set.h"
 
 enum { HEIR_BEHIND_MAX = 512 /* entries: it has them at once */ };
 
@@ -52,6 +53,23 @@ bool zone_spares(struct replication *r, struct store_view *v, const struct peer 
         if (may_go(r, v, r->peers[i]) && zone_voters(r, r->peers[i]->id) > zone_voters(r, voter->id))
             return false;
     return true;
+}
+
+bool zone_layout_is_two(struct replication *r, struct store_view *v, bool was_two)
+{
+    struct zone_set voting = {}, eligible = {};
+    bool has_unzoned_voter = false;
+    for (unsigned i = 0; i < r->raft.configuration.n; i++) {
+        const struct raft_server *s = &r->raft.configuration.servers[i];
+        const int pin = membership_role_pinned(v, s->id);
+        const struct slice zone = slice_str(zone_of(r, s->id));
+        if (s->role == RAFT_VOTER)
+            zone_set_add(&voting, zone);
+        if (s->role == RAFT_VOTER || pin == -1 || pin == RAFT_VOTER)
+            zone_set_add(&eligible, zone);
+        has_unzoned_voter |= s->role == RAFT_VOTER && zone.n == 0;
+    }
+    return was_two ? voting.n <= 2 && eligible.n >= 2 : voting.n == 2 && !has_unzoned_voter;
 }
 
 /* ---- the leader ---- */

@@ -386,6 +386,8 @@ MUTANTS = {
     "two-zones-forget-the-log": [("replication/core/propose.c", "result->index <= r->zone_rule.index", "result->index")],
     "two-zones-trust-a-retry": [("replication/core/zone_barrier.c", "b->index = visible_index(r);", "b->index = visible_index(r) > 0;")],
     "two-zones-count-nodes": [("replication/core/zone_rule.c", " && strcmp(held[i].zone, held[k].zone) != 0", "")],
+    "two-zones-only-by-choice": [("replication/core/zone_rule.c", ": z->two_zones && store_view_format", ": false && store_view_format")],
+    "two-zones-end-with-the-vote": [("replication/core/zones.c", "voting.n <= 2 && eligible.n >= 2", "voting.n == 2")],
     "zone-never-away": [("replication/core/zone_rule.c", "away = away && z->wanted;", "away = false;")],
     "degraded-for-ever": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? true")],
     "degraded-ends-early": [("replication/core/zone_rule.c", "? !has_caught_up(r, now)", "? z->away")],

@@ -96,7 +96,7 @@ void script_main(void *arg)
     if (plan.two_zones && plan.standbys == 0 && sim_seed % 100000 >= 550) {
         zones_rule_set(NULL);
         fault_torn_site();
-    } else if (plan.two_zones) {
+    } else if (plan.two_zones && !plan.zones_auto) {
         sim_spawn(sim_host(0), "rule", zones_rule_set, NULL);
     }
     if (plan.clock_jumps)

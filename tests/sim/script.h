@@ -93,6 +93,7 @@ struct plan {
     bool torn_log;    /* at the start, acknowledged entries are corrupted after a power cut */
     bool slow;        /* in the end, one disk, link or CPU is slow for a long time */
     bool two_zones;   /* acknowledge.zones is 2 */
+    bool zones_auto;  /* with two_zones: it has its default instead */
     bool rename;      /* renames and domain aliases */
     bool removal;     /* renames with relay senders, and removal of users who have delayed messages */
     bool wide;        /* more than 64 keywords, and mailbox names of up to 1,000 bytes */

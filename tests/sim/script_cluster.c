@@ -33,6 +33,8 @@ static int first_settings(struct sim_node *n, void *arg)
     }
     if (rc == 0 && plan.zones)
         rc = client_setting(c, "leader.prefer", "b");
+    if (rc == 0 && plan.zones && plan.slow) /* writes must stay fast while a zone's only node is slow */
+        rc = client_setting(c, ZONES_SETTING, "1");
     n->between--;
     client_free(&c);
     return rc;

@@ -470,6 +470,11 @@ void plan_draw(void)
         plan.weight[FAULT_POWER] += 10;
         plan.weight[FAULT_CRASH] += 4;
     }
+    plan.zones_auto = plan.two_zones && sim_seed % 100000 >= 525 && sim_seed % 100000 < 550;
+    if (plan.zones_auto && sim_seed % 2) { /* a standby takes the vote of the zone that is cut off */
+        plan.standbys = 2;
+        plan.replace_after_ms = 3000;
+    }
     if (plan.fence)
         plan.weight[FAULT_DEPOSE] += 8;
     if (plan.reads) {

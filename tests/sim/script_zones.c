@@ -105,6 +105,8 @@ static struct sim_node *survivor_find(void)
             voters[zone]++;
         }
     }
+    if (plan.zones_auto && (voters[0] == 0 || voters[1] == 0))
+        return NULL;
     return voters[0] == voters[1] ? NULL : found[voters[1] > voters[0]];
 }
 
@@ -214,6 +216,8 @@ static void degrade_check(struct sim_node *survivor)
 void fault_zone_away(void)
 {
     struct sim_node *survivor = survivor_find();
+    if (survivor && plan.zones_auto) /* the faults may have left the voters in one zone for a while */
+        rule_index = check_acknowledged_index();
     if (!survivor || rule_index == 0)
         return;
     progress_await(survivor, BACK_S, "with both zones well");

@@ -20,6 +20,7 @@
 #include "node/core/cluster/upgrade.h"
 #include "node/core/cluster/zones.h"
 #include "node/pairing/routes.h"
+#include "protocol/admin/result.h"
 #include "replication/health.h"
 #include "replication/keys.h"
 #include "store/command.pb-c.h"
@@ -129,10 +130,13 @@ static void join_done(uv_work_t *w, int canceled)
     int r = canceled ? ERR_CANCELED : f->status;
     if (r == 0)
         r = c->host->become_member(c->host->node, &f->e);
+    json_t *data = r ? NULL : identity_json(c);
+    if (data && c->host->config->zone && c->host->config->zone[0]) /* the others' zones are not known here yet */
+        admin_note(data, json_string(ZONES_IF_TWO));
     if (r)
         admin_fail(c, r, "create a new token with: mailctl node add", "%s", f->e.text);
     else
-        admin_ok(c, identity_json(c));
+        admin_ok(c, data);
     mem_wipe(f->token, strlen(f->token));
     mem_free(f->token);
     mem_free(f);
@@ -154,11 +158,11 @@ static bool member_row(const struct member_status *m)
     return m->name[0] != 0; /* else it was removed a moment ago */
 }
 
-static void departure_note(struct admin_call *c, json_t *data)
+static void zones_note(struct admin_call *c, json_t *data, const char *role)
 {
-    const char *warning = zones_departure_warning(c->host->services->store, arg(c, "name"));
-    if (warning)
-        admin_note(data, json_string(warning));
+    const char *note = zones_change_note(c->host->services, arg(c, "name"), role);
+    if (note)
+        admin_note(data, json_string(note));
 }
 
 static bool is_removal(const struct admin_call *c)
@@ -180,7 +184,7 @@ static void renewal_note(struct admin_call *c, json_t *data)
     admin_note(data, json_string("Next steps: change the smarthost passwords (settings set queue.routes) "
                                  "and rotate the DKIM keys (domain sign DOMAIN --rotate)."));
     balancer_note(c, data);
-    departure_note(c, data);
+    zones_note(c, data, "spare");
 }
 
 static void removal_await(struct admin_call *c);
@@ -415,10 +419,10 @@ static void removal_end(struct admin_call *c, bool is_committed)
 {
     if (!is_committed) {
         json_object_set_new(c->answer, "reconfiguring", json_true());
-        admin_note(
-            c->answer,
-            json_sprintf("%s may still count toward the quorum. Keep it running until the other nodes reject it.",
-                         arg(c, "name")));
+        admin_incomplete(c->answer,
+                         json_sprintf("%s is being removed, but may still count toward the quorum. Keep it running "
+                                      "until the other nodes reject it; --wait waits for that.",
+                                      arg(c, "name")));
     }
     admin_ok(c, c->answer);
 }
@@ -481,8 +485,8 @@ static void member_done(struct task *t)
         json_object_set_new(data, "role", json_string(arg(c, "role")));
     if (m->token)
         invitation_describe(c, m, data);
-    if (m->action == MEMBER_REMOVE || (m->action == MEMBER_ROLE && m->role == 2))
-        departure_note(c, data);
+    if (m->action != MEMBER_ADDRESS)
+        zones_note(c, data, m->action == MEMBER_REMOVE ? "spare" : arg(c, "role"));
     if (m->action != MEMBER_ROLE)
         balancer_note(c, data);
     mem_free(m->token);

@@ -118,7 +118,7 @@ ADMIN_OPERATION(node_ok_to_stop, 1605, ok_to_stop,
     .summary = "Check whether a node can be stopped without an outage",
     .about = "Exits with 0 if the other nodes can do without this one now, and with 1 if stopping it has one of these risks:\n\n"
              "  quorum    no majority of the voters would be left\n"
-             "  zones     `acknowledge.zones` is 2, and no second zone would be left\n"
+             "  zones     writes need two zones (`acknowledge.zones`), and no second one would be left\n"
              "  clients   no other node serves clients, or only one that fails its self-test\n"
              "  bodies    no other node is up to date and has all message bodies\n"
              "  balancer  no other load balancer can take over from the one on its machine, or clients get to no other node\n"

@@ -5,6 +5,7 @@
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/cluster/stop_risks.h"
 #include "node/core/cluster/turn.h"
+#include "node/core/cluster/zones.h"
 #include "node/core/settings/settings.h"
 #include "node/operations/drill/record.h"
 #include "store/conditions.h"
@@ -74,6 +75,9 @@ static void answer(struct admin_call *c, json_t *run)
         if (!restart_is_running(run) && state && strcmp(state, "restarting") == 0)
             json_object_set_new(row, "detail", json_string("when the run ended; for now, see mailctl status"));
     }
+    const char *zones = zones_change_note(c->host->services, "", ""); /* a restart can change a node's zone */
+    if (zones)
+        admin_note(run, json_string(zones));
     if (error)
         admin_note(run, json_sprintf("Stopped: %s", error));
     if (!restart_is_running(run))
@@ -86,7 +90,7 @@ static void answer(struct admin_call *c, json_t *run)
 static bool member_admit(struct admin_call *c, const struct member_status *m)
 {
     const struct stop_risks risks = restart_risks_now(c->host->services, &c->status, m);
-    const char *risk = stop_risks_first(&risks);
+    const char *risk = maintenance_risks_first(&risks);
     bool can_wait = !risk || (risk == risks.texts[STOP_BODIES] &&
                               !risks.texts[STOP_BALANCER][0]); /* nodes fetch missing bodies by themselves */
     if (!can_wait && !risks.others_available)
@@ -232,7 +236,8 @@ ADMIN_OPERATION(cluster_restart, 58, restart_start,
     .about = "Every node first checks its `maild.conf` with the installed maild. Then one node at a time restarts into "
              "that program, each when `mailctl node ok-to-stop` agrees, and the leader last. The run stops at the first "
              "node that fails its check or does not return ready. It is refused unless all voters and standbys answer and "
-             "run 0.7.0 or later. Spares are left out.\n\n"
+             "run 0.7.0 or later. Spares are left out. With voters in two zones, mail is deferred while a zone's only "
+             "voter restarts.\n\n"
              "The nodes do this by themselves, so it continues if mailctl is interrupted; the HTTP API answers at once. "
              "mailctl waits, and reports the longest pause that the probe saw. It exits with 0 if all nodes have "
              "restarted, and with 1 if the run has failed or was canceled.",

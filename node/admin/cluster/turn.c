@@ -101,7 +101,7 @@ static bool can_start_again(struct admin_call *c)
 static bool is_safe(struct admin_call *c, const struct member_status *self)
 {
     const struct stop_risks risks = stop_risks_now(c->host->services, &c->status, self);
-    const char *risk = stop_risks_first(&risks);
+    const char *risk = maintenance_risks_first(&risks);
     if (!risk || (risks.others_available && admin_arg_bool(&c->request, "allow_outage")))
         return true;
     admin_fail(c, ERR_CONFLICT,
@@ -219,7 +219,8 @@ ADMIN_OPERATION(node_turn_take, 1631, turn_take,
     .summary = "Take the maintenance turn, and drain this node",
     .about = "This is the first step of `merlion-maintain`, which also waits for the turn and moves the shared address. It exits "
              "with 5 while another node has the turn, while it is not safe to stop this one, and while its `maild.conf` or a "
-             "certificate file would spoil a restart.",
+             "certificate file would spoil a restart. With voters in two zones, a zone's only voter gets the turn, although "
+             "mail is deferred while it is stopped.",
     .examples = "mailctl node turn take --expect 2h\n",
     .args = {{"expect", ADMIN_COUNT, .unit_s = 60, .help = "minutes until the problem maintenance-overdue is reported (default: 30)"},
              {"allow_outage", ADMIN_BOOL,

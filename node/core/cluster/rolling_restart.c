@@ -172,7 +172,7 @@ static void turn_take(struct restarter *r, json_t *run, json_t *own, const struc
         return;
     const struct stop_risks risks = restart_risks_now(r->services, &r->status, self);
     bool accepts_risks = risks.others_available && json_get_bool(run, "allow_outage");
-    const char *risk = accepts_risks ? NULL : stop_risks_first(&risks);
+    const char *risk = accepts_risks ? NULL : maintenance_risks_first(&risks);
     json_object_set_new(own, "detail", json_string(risk ? risk : ""));
     if (risk || (self->leader && row_in(run, "checked", own)))
         return;

@@ -78,13 +78,15 @@ struct stop_risks stop_risks_find(const struct replication_status *s, const stru
                                   const struct member_status *stopped, bool needs_two_zones)
 {
     struct rest rest = {0};
-    unsigned voters = 0;
+    unsigned voters = 0, zone_voters = 0;
     for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
         voters += m->role == VOTER;
+        zone_voters += m->role == VOTER && strcmp(m->zone, stopped->zone) == 0;
         if (m != stopped && member_is_replica(m))
             rest_add(&rest, m, stopped);
     }
-    struct stop_risks risks = {.others_available = !rest.absent[0]};
+    struct stop_risks risks = {.others_available = !rest.absent[0],
+                               .is_only_voter = stopped->role == VOTER && zone_voters == 1};
     const size_t size = sizeof risks.texts[0];
     if (rest.voters <= voters / 2)
         (void)snprintf(
@@ -92,9 +94,10 @@ struct stop_risks stop_risks_find(const struct replication_status *s, const stru
             "All mail and logins would stop, because the quorum needs %u of %u voters and %u would be left%s",
             voters / 2 + 1, voters, rest.voters, rest.absent);
     if (needs_two_zones && !rest.has_second_zone)
-        (void)snprintf(risks.texts[STOP_ZONES], size,
-                       "New mail would be deferred, because acknowledge.zones is 2 and no second zone would be left%s",
-                       rest.absent);
+        (void)snprintf(
+            risks.texts[STOP_ZONES], size,
+            "New mail would be deferred, because no second zone would be left to store it (acknowledge.zones)%s",
+            rest.absent);
     clients_risk_add(s, known, (unsigned)(stopped - s->members), &risks);
     if (!rest.has_all_bodies)
         (void)snprintf(risks.texts[STOP_BODIES], size,
@@ -143,6 +146,14 @@ const char *stop_risks_first(const struct stop_risks *risks)
 {
     for (unsigned i = 0; i < STOP_RISKS; i++)
         if (risks->texts[i][0])
+            return risks->texts[i];
+    return NULL;
+}
+
+const char *maintenance_risks_first(const struct stop_risks *risks)
+{
+    for (unsigned i = 0; i < STOP_RISKS; i++)
+        if (risks->texts[i][0] && (i != STOP_ZONES || !risks->is_only_voter))
             return risks->texts[i];
     return NULL;
 }

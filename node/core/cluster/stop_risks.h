@@ -11,6 +11,7 @@ struct stop_risks {
     char texts[STOP_RISKS][320]; /* a sentence without its full stop; "": no such risk */
     bool others_available;       /* the risks come from the cluster's layout, so waiting will not end them */
     bool is_last_server;         /* no other node would take all clients, not even one that fails a test */
+    bool is_only_voter;          /* of its zone */
 };
 
 /* name NULL: the node that has asked. NULL if there is no such member. */
@@ -28,6 +29,8 @@ struct stop_risks restart_risks_now(const struct services *services, const struc
 bool member_has_last_balancer(const struct services *services, uint64_t id);
 /* The text of the gravest risk; NULL if the member can stop. */
 const char *stop_risks_first(const struct stop_risks *risks);
+/* The same for a rolling restart or a maintenance turn. These go ahead for a zone's only voter, although writes are deferred. */
+const char *maintenance_risks_first(const struct stop_risks *risks);
 
 /* A voter or a standby. */
 static inline bool member_is_replica(const struct member_status *m)

@@ -3,6 +3,8 @@
 #include "base/utc.h"
 #include "node/core/settings/settings.h"
 #include "replication/health.h"
+#include "replication/zone_set.h"
+#include "store/safe_defaults.h"
 
 #include <stdio.h>
 
@@ -70,52 +72,60 @@ void zones_problems_find(struct replication *r, problem_each *each, void *arg)
 
 struct zone_search {
     struct store_view *v;
-    struct slice except; /* the name of a member that does not count */
-    struct slice first;
-    bool found_second;
+    struct slice member, role;   /* a change that the view need not show yet */
+    struct zone_set all, voting; /* the zones of all members, and of those that vote or may be promoted */
 };
+
+static struct slice member_setting(struct store_view *v, const struct store_member *m, const char *key)
+{
+    char name[64];
+    struct slice value;
+    (void)snprintf(name, sizeof name, "member.%llu.%s", (unsigned long long)m->id, key);
+    return store_setting_get(v, slice_str(name), &value) == 0 ? value : (struct slice){};
+}
 
 static bool member_zone_take(void *arg, const struct store_member *m)
 {
     struct zone_search *s = arg;
-    char name[64];
-    struct slice zone;
-    (void)snprintf(name, sizeof name, MEMBER_ZONE_SETTING, (unsigned long long)m->id);
-    if (slice_eq(m->name, s->except) || store_setting_get(s->v, slice_str(name), &zone) != 0)
-        return true;
-    s->found_second = s->first.n != 0 && !slice_eq(s->first, zone);
-    s->first = zone;
-    return !s->found_second;
+    const struct slice zone = member_setting(s->v, m, "zone");
+    const struct slice role = slice_eq(m->name, s->member) ? s->role : member_setting(s->v, m, "role");
+    if (!slice_eq(role, SLICE_LITERAL("spare")))
+        zone_set_add(&s->all, zone);
+    if (role.n == 0 || slice_eq(role, SLICE_LITERAL("voter")))
+        zone_set_add(&s->voting, zone);
+    return true;
 }
 
-const char *zones_departure_warning(struct store *s, const char *member)
+const char *zones_change_note(const struct services *s, const char *member, const char *role)
 {
-    struct zone_search search = {.except = slice_str(member)};
-    struct slice zones;
-    if (store_view_open(s, &search.v) != 0)
-        return NULL;
-    bool wanted =
-        store_setting_get(search.v, SLICE_LITERAL(ZONES_SETTING), &zones) == 0 && slice_eq(zones, SLICE_LITERAL("2"));
+    struct zone_search search = {.member = slice_str(member), .role = slice_str(role)};
+    if (store_view_open(s->store, &search.v) != 0)
+        return nullptr;
+    const bool is_two = setting_equals(search.v, SETTING_ACKNOWLEDGE_ZONES, "2"),
+               is_auto = setting_equals(search.v, SETTING_ACKNOWLEDGE_ZONES, "auto") &&
+                         store_view_format(search.v) >= STORE_FORMAT_SAFE_DEFAULTS;
     store_member_each(search.v, member_zone_take, &search);
     store_view_close(&search.v);
-    if (!wanted || search.found_second)
-        return NULL;
-    return "WARNING: no second zone is left, and acknowledge.zones is 2, so new mail and changes are refused. Add a "
-           "node "
-           "in another zone, or run: mailctl settings set acknowledge.zones 1";
+    if (is_two && search.all.n < 2 && role[0])
+        return "WARNING: no second zone is left, and acknowledge.zones is 2, so new mail and changes are refused. "
+               "Add a node in another zone, or run: mailctl settings set acknowledge.zones auto";
+    if (is_auto && search.voting.n == 1 && member[0])
+        return role[0] ? "The voters are in one zone, so mail is acknowledged before another zone has it."
+                       : ZONES_IF_TWO;
+    return is_auto && search.voting.n == 2 ? "While the voters are in two zones, " ZONES_COST "." : nullptr;
 }
 
 int zones_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     struct zone_search search = {.v = v};
     bool two = slice_eq(value, SLICE_LITERAL("2"));
-    if (!two && !slice_eq(value, SLICE_LITERAL("1")))
-        return err_set(e, ERR_INVALID, "%s: expected 1 or 2", name);
+    if (!two && !slice_eq(value, SLICE_LITERAL("1")) && !slice_eq(value, SLICE_LITERAL("auto")))
+        return err_set(e, ERR_INVALID, "%s: expected auto, 1 or 2", name);
     int rc = setting_format_check(v, name, STORE_FORMAT_ZONES, e);
     if (rc != 0 || !two)
         return rc;
     store_member_each(v, member_zone_take, &search);
-    if (search.found_second)
+    if (search.all.n >= 2)
         return 0;
     return err_set(e, ERR_INVALID,
                    "%s = 2 would refuse all mail, because the nodes are not in two zones: set [node] zone in each "

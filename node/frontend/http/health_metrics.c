@@ -69,7 +69,7 @@ void health_metrics_add(struct metrics *m, struct replication_health *h)
         {"merlion_one_zone_bytes", "Estimated size of those messages", metrics_read_u64, &h->one_zone.bytes},
         {"merlion_one_zone_age_seconds", "How long the second zone has been behind, while there are such messages",
          read_age, &h->one_zone},
-        {"merlion_second_zone_away", "1 while acknowledge.zones is 2 and no second zone can store writes",
+        {"merlion_second_zone_away", "1 while acknowledge.zones requires a second zone, and none can store writes",
          metrics_read_bool, &h->zone_away},
         {"merlion_acknowledgement_degraded", "1 while acknowledge.degrade_after_s lets one zone acknowledge writes",
          metrics_read_bool, &h->zone_degraded},

@@ -1,6 +1,7 @@
 #include "node/transfer/offline/join.h"
 
 #include "io/resolver.h"
+#include "node/core/cluster/zones.h"
 #include "node/transfer/offline/folder.h"
 #include "replication/joining.h"
 #include "replication/replication.h"
@@ -44,6 +45,8 @@ int join_command(const struct config *c, const char *argument)
         return fail(&e);
     printf("joined: start the node with maild --config %s, and follow its progress with mailctl status --watch\n",
            c->path);
+    if (c->zone && c->zone[0])
+        puts(ZONES_IF_TWO);
     return JOIN_DONE;
 }
 

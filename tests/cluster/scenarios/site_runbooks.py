@@ -12,12 +12,12 @@ import time
 from support import s3_memory, submit
 from support.cluster import PASSWORD, Failure, Skipped, Unavailable, check, wait_for
 from support.forward import Forward
-from support.health import require_two_zones
 from support.ledger import ID, Ledger
 from support.load import Load
 from support.mail import Imap, Refused, Smtp, Uncertain, until
 from support.place import Place
 from support.sink import Behaviour, Sink
+from support.zones import wait_required
 
 from manual import Operator, chapter, recipe  # isort: skip  (place.py puts tests/package on the path)
 
@@ -33,14 +33,6 @@ class Machine(Place):
         if ("member remove" in command or "node remove" in command) and code and "still fetching" in said:
             raise Unavailable(f"{self.name}# {command}\n{said}")
         return super().done(command, code, said)
-
-    def systemctl(self, words, text):
-        """A recovered node serves reads only, until the recipe changes acknowledge.zones."""
-        if words[0] != "start":
-            return super().systemctl(words, text)
-        self.node.start()
-        wait_for(self.node.read_ready, 60, lambda: f"{self.name} does not serve: {self.node.log_tail()}")
-        return ""
 
     def setup(self, words, token):
         if "--zone" in words:
@@ -77,8 +69,8 @@ class Sites(Operator):
         self.node("mail1").ctl("domain", "add", "example.org")
         self.node("mail1").ctl("user", "add", USER, "--password-stdin", text=PASSWORD + "\n")
         self.cluster.users.append(USER)
-        require_two_zones(self.node("mail1"))
         self.cluster.wait_well()
+        self.check_rule_enforced()
 
     def node(self, name):
         return self.machines[name].node
@@ -111,6 +103,7 @@ class Sites(Operator):
             return imap.select("INBOX", "EXAMINE")["uidvalidity"]
 
     def check_rule_enforced(self):
+        wait_required(self.running(), 2)
         zones = self.cluster.status()["zones"]
         check(zones["count"] == 2 and zones["required"] == 2, f"the rule is not enforced: {zones}")
 
@@ -233,12 +226,7 @@ def larger_site_lost(s):
         for name in ("mail1", "mail2"):
             s.node(name).signal(signal.SIGKILL)
         lost = time.monotonic()
-        s.follow(steps[:1])
-        acknowledged = len(s.ledger.ack_times)
-        s.follow(steps[1:-1])
-        wait_for(lambda: not s.node("mail3").ready(), 10, "the recovered node stays ready for new mail")
-        check(refuses(s.node("mail3")) and len(s.ledger.ack_times) == acknowledged, "the recovered node accepts mail in one zone")
-        s.follow(steps[-1:])
+        s.follow(steps)
         s.t.say(f"sg2 accepts mail {time.monotonic() - lost:.1f} s after the loss of sg1")
     check(s.uidvalidity() != before, "the recovery has kept UIDVALIDITY")
 
@@ -254,14 +242,13 @@ def power_on(node):
 
 
 def site_returns(s):
-    *steps, enforce = recipe("Bring a site back")
+    steps = recipe("Bring a site back")
     with s.under_load("The site is back", "mail3"):
         for name, command in steps:
             if command == "systemctl stop maild":
                 power_on(s.node(name))
             s.follow([(name, command)])
         s.cluster.wait_well()
-        s.follow([enforce])
     s.check_rule_enforced()
     check(len(s.cluster.members()) == 3, f"members: {list(s.cluster.members())}")
 

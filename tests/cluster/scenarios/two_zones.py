@@ -1,4 +1,4 @@
-"""Two data centers: mail in one zone is counted; with acknowledge.zones = 2 no protocol acknowledges a write that one zone lacks."""
+"""Two data centers: no protocol acknowledges a write that one zone lacks; with acknowledge.zones = 1 such mail is counted."""
 import json
 import socket
 import struct
@@ -201,7 +201,7 @@ def zone_cut_off(sites):
     admin, retried, text = sites.new_user(), sites.new_user(), message("retried")
     sites.leader.ctl("role", "grant", admin, "administrator")
     app = enrolled(sites.leader, admin)
-    sites.require_two()
+    sites.wait_required(2)
     check(sites.deliver(LARGE, sites.b) == ACKNOWLEDGED, "zone B refuses mail")
     Writes(sites).attempt("with both zones", ACKNOWLEDGED)
     early, late = Writes(sites), Writes(sites)
@@ -252,6 +252,8 @@ def exposure_is_counted(sites, messages, size):
 
 
 def without_rule(sites):
+    sites.set("acknowledge.zones", "1")
+    sites.wait_required(1)
     zones = sites.zones()
     check((zones["count"], zones["required"], zones["one_zone"]["messages"]) == (2, 1, 0), f"status has {zones}")
     for link, size in (BODIES, LARGE), (None, SMALL):

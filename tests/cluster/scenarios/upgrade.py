@@ -327,6 +327,8 @@ def run(t):
     n3.start()
     cluster.wait_well()
     before = upgrade(n1)
+    if before["format"] >= 8:  # otherwise writes are deferred while the only voter of zone b restarts
+        n1.ctl("settings", "set", "acknowledge.zones", "1")
     with Load(cluster, ledger, smtp=2, append=2, pause=0.1 if t.quick else 0.02) as load:
         rolling = Rolling(t, cluster, load)
         load.run_for(0.5)

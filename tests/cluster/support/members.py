@@ -19,6 +19,8 @@ def remove(asked, node, *options):
     """A new leader refuses until it has heard from the others."""
     def attempt():
         r = asked.ctl("--json", "member", "remove", node.name, "--yes", *options, ok=False)
-        check(r.returncode == 0 or "still fetching" in r.stderr or "try again" in r.stderr, r.stderr)
-        return r.returncode == 0 and json.loads(r.stdout)
+        result = json.loads(r.stdout) if r.stdout else None
+        check(r.returncode == int("reconfiguring" in result) if result else "still fetching" in r.stderr or "try again" in r.stderr,
+              f"exit status {r.returncode}: {r.stdout}{r.stderr}")
+        return result
     return wait_for(attempt, 30, f"{node.name} cannot be removed", every=0.3)

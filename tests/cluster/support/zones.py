@@ -21,6 +21,13 @@ def message(subject, size=SMALL, sender=SENDER):
     return head.encode() + base64.encodebytes(os.urandom(size)).replace(b"\n", b"\r\n")
 
 
+def wait_required(nodes, count):
+    """Until each node requires a write to be in so many zones."""
+    def required():
+        return {node.cluster.status(node)["zones"]["required"] for node in nodes}
+    wait_for(lambda: required() == {count}, 30, lambda: f"the nodes require {required()} zones, not {count}", every=0.2)
+
+
 class Sites:
     """Two nodes in zone A, of which the first leads, and one in zone B."""
 
@@ -48,6 +55,9 @@ class Sites:
 
     def require_two(self):
         require_two_zones(self.leader)
+
+    def wait_required(self, count):
+        wait_required(self.cluster.nodes, count)
 
     def cut(self, link=None):
         self.network.shape(self.b, link, cut=True)

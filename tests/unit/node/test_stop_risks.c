@@ -98,6 +98,8 @@ static void risks_of_stopping_the_first(void **state)
         if (strcmp(found, cases[i].risks) != 0)
             fail_msg("case %zu: \"%s\", and not \"%s\"", i, found, cases[i].risks);
         assert_int_equal(stop_risks_first(&risks) != NULL, found[0] != 0);
+        /* In each case with the risk "z", the first node is its zone's only voter. */
+        assert_int_equal(maintenance_risks_first(&risks) != NULL, found[0] != 0 && strcmp(found, "z") != 0);
     }
 }
 
