@@ -406,20 +406,17 @@ def tiebreaker(operator):
                             ("--join --tiebreaker --zone sg1", "lacks [node] clients = no"), ("--join", "another cluster")):
         mail1.setup_refuses(options, reason)
     operator.buy("mail4")
-    *steps, enforce = recipe("Add a tiebreaker")
-    said = [operator.do(operator.machines[name], command) for name, command in steps][-1]
+    said = [operator.do(operator.machines[name], command) for name, command in recipe("Add a tiebreaker")][-1]
     again = operator.machines["mail4"].feed("merlion-setup --spam-filter; cat /etc/merlion/maild.conf", "")
     check("needs no spam filter" in again and "rspamd =" not in again, f"--spam-filter on a tiebreaker:\n{again}")
-    check("It serves no clients" in said and "acknowledge.zones 2" in said, f"merlion-setup on a tiebreaker:\n{said}")
+    check("It serves no clients" in said and "mail is deferred" in said, f"merlion-setup on a tiebreaker:\n{said}")
     members = {m["name"]: m for m in json.loads(mail1.feed("mailctl status --json || [ $? = 1 ]", ""))["members"]}
     check(members["mail4"]["zone"] == "sg3" and members["mail4"]["duties"] == dict.fromkeys(("clients", "deliveries", "lead"), False),
           f"the tiebreaker: {members['mail4']}")
     deadline = time.monotonic() + 10
-    while mail1.output(f"{enforce[1]}; echo $?")[-1] != "0":  # the leader has yet to record the second zone
-        check(time.monotonic() < deadline, f"{enforce[1]} is refused")
+    while json.loads(mail1.feed("mailctl status --json || [ $? = 1 ]", ""))["zones"]["required"] != 2:  # it has yet to vote
+        check(time.monotonic() < deadline, "writes do not need both zones")
         time.sleep(0.2)
-    said = mail1.feed("merlion-setup", "")  # it may warn that the new node cannot store mail yet
-    check("set acknowledge.zones 2" not in said, f"merlion-setup explains a choice that has been made:\n{said}")
     say("a tiebreaker has joined")
 
 
