@@ -555,6 +555,7 @@ def removal(s):
     if s.has("verb mailctl user rename"):
         renames(s)
     for line in (f"share remove {ANN} {BOB} --yes", "alias remove info@example.org --yes", f"user remove {BOB} --yes",
+                 "user removed list", f"user reinstate {BOB}", f"user erase {BOB} --yes",
                  "domain unsign example.org --yes", "domain add example.com", "domain remove example.com --yes"):
         s.ctl(line)
 

@@ -273,6 +273,9 @@ MUTANTS = {
     "dormant-references-never-return": [("store/apply/op_alias.c", "removal_undo(s, address, buf_slice(&targets));", "")],
     "any-alias-inherits-references": [("store/apply/removal_sweep.c", "dormant_wake(s, address, &targets)",
                                        "dormant_wake(s, address, targets.n ? NULL : &targets)")],
+    # Format 8: removed users are kept (plan.removal).
+    "removed-user-expires-at-once": [("store/apply/removed_users.c", "first.removed_ms <= until_ms", "until_ms")],
+    "removed-user-is-kept-in-any-format": [("store/apply/removed_users.c", "STORE_FORMAT_SAFE_DEFAULTS && retention_ms", "1 && retention_ms")],
     # Format 8: the references to removed domains and domain aliases (plan.rename), and the dates of scripts (plan.sieve).
     "removed-domain-stays-a-target": [("store/apply/op_domain.c", "removal_domain_begin(s, name,", "(void)(s, name,")],
     "edit-renews-addresses": [("store/apply/op_script.c", "script_dates_write(&old, text, s->st.time_ms, &dates);", "(void)0;")],

@@ -83,6 +83,8 @@ def domains(api):
         rows(api, operation, key)
     api.call("domain alias remove", name="second.example")
     api.call("user remove", address="di@new.example")
+    rows(api, "user removed list", "users")
+    api.call("user erase", address="di@new.example")
     api.call("domain add", name="spare.example")
     api.call("domain remove", name="spare.example")
 
