@@ -7,6 +7,12 @@
 
 enum { DAV_RESTORE_BYTES = 512 * 1024 }; /* a command is full when its arena has this much */
 
+/* Beside enum dav_item_flag: why a deleted event was deleted (node/groupware/scheduling/withdrawal.h). */
+enum {
+    DAV_ITEM_WITHDRAWN = 8, /* by a phishing report or a purge, and not by its user */
+    DAV_ITEM_PURGED = 16,   /* with that, from format 8 on: by a purge, whose undo alone restores it */
+};
+
 /* Sets each property of a stored list. */
 void dav_restore_properties(struct arena *a, Merlion__DavChange *change, struct slice list);
 /* Appends a CREATE. */

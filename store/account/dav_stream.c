@@ -1,7 +1,9 @@
 /* Dumps and loads calendars and contacts. Versions, and so sync tokens, do not travel; names, ETags and schedule tags do.
  *
  *   *("dav.open" *"dav.item" "dav.close") *"dav.grant" */
+#include "base/number_map.h"
 #include "store/account/stream.h"
+#include "store/dav_kept.h"
 #include "store/dav_restore.h"
 #include "store/meetings.h"
 #include "store/revocations.h"
@@ -87,6 +89,7 @@ struct dav_load {
     struct arena arena, batch;
     struct opened to; /* with the id DAV_ID_ANY until it is created */
     bool is_wanted, existed, books_room;
+    struct number_map purged;  /* checksums of the UIDs of the events that a purge has removed */
     Merlion__Command *command; /* in `batch`; NULL: no items wait */
 };
 
@@ -96,6 +99,7 @@ void dav_stream_close(struct account_load *l)
         return;
     arena_close(&l->dav->arena);
     arena_close(&l->dav->batch);
+    number_map_close(&l->dav->purged);
     mem_free(l->dav);
     l->dav = NULL;
 }
@@ -107,6 +111,13 @@ static uint64_t namesake_find(struct store_view *v, uint64_t account, const stru
     if (c->id < DAV_ID_CREATED)
         return c->id;
     return store_dav_collection_find(v, account, c->kind, c->name, &found) ? DAV_ID_ANY : found.id;
+}
+
+static bool purged_add(void *map, const struct dav_kept *k)
+{
+    if (k->item.flags & DAV_ITEM_PURGED && !k->is_replaced)
+        number_map_add(map, checksum64(k->item.uid) | 1, 0);
+    return true;
 }
 
 static int collection_open(struct account_load *l, struct stream_record record)
@@ -128,6 +139,7 @@ static int collection_open(struct account_load *l, struct stream_record record)
     }
     if (!d->is_wanted)
         return STREAM_SKIP;
+    store_dav_kept_each(l->view, l->account, NULL, purged_add, &d->purged);
     if (!d->existed || d->to.properties.n == 0 || store_dav_properties(l->view, c).n > 0)
         return 0;
     Merlion__Command *command = dav_command_new(&l->arena, 0);
@@ -186,6 +198,8 @@ static int item_load(struct account_load *l, const struct content *in)
     if (is_record && (!l->is_new || store_view_format(l->view) < STORE_FORMAT_MEETINGS))
         return 0;
     if (d->existed && dav_restore_is_present(l->view, &d->to.collection, &in->item, !l->is_new))
+        return 0;
+    if (number_map_get(&d->purged, checksum64(in->item.uid) | 1, NULL))
         return 0;
     if (!l->is_new && in->item.modified_ms < l->since_ms) {
         l->totals->older_items++;

@@ -8,7 +8,6 @@
 #include "node/core/runtime/frame.h"
 #include "node/groupware/calendar/booking.h"
 #include "node/groupware/scheduling/scheduling.h"
-#include "node/groupware/scheduling/withdrawal.h"
 #include "protocol/ical/tree.h"
 #include "store/dav_kept.h"
 #include "store/dav_restore.h"

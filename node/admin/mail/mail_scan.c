@@ -18,6 +18,7 @@
 #include "store/waiting.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 enum {
     VIEW_ROWS_MAX = 4096,     /* accounts, mailboxes and messages */
@@ -26,6 +27,7 @@ enum {
     LOOKUP_ROWS = 256,        /* the least that a lookup counts for */
     BODY_PIECE = 256 * 1024,
     TEXT_STEP_MS = 10,
+    PAUSES_MAX = 2000, /* of that length each, in one scan */
     DAY_MS = 24 * 3600 * 1000,
 };
 
@@ -298,12 +300,10 @@ static bool retained_visit(void *arg, const struct store_kept *k)
 
 static bool retained_walk(struct walk *w)
 {
-    struct mail_scan *s = w->scan;
+    const struct mail_scan *s = w->scan;
     struct store_kept after = {.modseq = s->position.modseq, .uid = s->position.uid};
-    if (after.modseq == 0) {
+    if (after.modseq == 0)
         after = (struct store_kept){.modseq = s->range.first_index * ENTRY_COMMANDS_MAX};
-        s->unsettled += s->source != MAIL_RESTORABLE && store_kept_left(w->view, &w->account);
-    }
     if (s->range.only_deleted_here)
         w->first_modseq = store_domain_arrival_modseq(w->view, address_domain(w->account.address));
     if (w->account.kept_messages)
@@ -313,12 +313,21 @@ static bool retained_walk(struct walk *w)
 
 static bool account_walk(struct walk *w)
 {
-    const struct mail_scan *s = w->scan;
+    struct mail_scan *s = w->scan;
     if (s->source != MAIL_RESTORABLE && s->position.modseq == 0 && !mailboxes_walk(w))
         return false;
-    if (s->source == MAIL_ALSO_HELD && !(w->account.held && access_sees_hold(s->principal, w->account.id)))
+    if (s->source == MAIL_IN_MAILBOXES ||
+        (s->source == MAIL_ALSO_HELD && !(w->account.held && access_sees_hold(s->principal, w->account.id))))
         return true;
-    return s->source == MAIL_IN_MAILBOXES || retained_walk(w);
+    /* The leader lists the messages of a deleted mailbox as retained within moments. */
+    bool is_unsettled = s->position.modseq == 0 && store_kept_left(w->view, &w->account);
+    if (is_unsettled && s->pauses++ < PAUSES_MAX) {
+        usleep(TEXT_STEP_MS * 1000);
+        w->rows = VIEW_ROWS_MAX;
+        return false;
+    }
+    s->unsettled += is_unsettled;
+    return retained_walk(w);
 }
 
 static uint64_t account_next(const struct walk *w)

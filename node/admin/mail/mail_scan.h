@@ -74,7 +74,7 @@ struct mail_scan {
         waiting; /* copies in the queue for the accounts (store/waiting.h), at the first step; they are not examined */
 
     /* Private. hit[next .. candidate_n) wait for the text search. */
-    unsigned next, candidate_n, kept_n, filtered;
+    unsigned next, candidate_n, kept_n, filtered, pauses;
     struct arena arena;
     bool begun, account_done, walk_done;
     struct mail_scan_mailboxes {

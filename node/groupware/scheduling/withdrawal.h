@@ -6,11 +6,6 @@
 #include "protocol/mime/verdict.h"
 
 enum { STORE_FORMAT_WITHDRAWAL = 7 };
-/* Beside enum dav_item_flag: why a deleted event was deleted. */
-enum {
-    DAV_ITEM_WITHDRAWN = 8, /* by a phishing report or a purge, and not by its user */
-    DAV_ITEM_PURGED = 16,   /* with that, from format 8 on: by a purge, whose undo alone restores it */
-};
 
 struct withdrawal {
     uint64_t account;
