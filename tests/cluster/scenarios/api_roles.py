@@ -137,6 +137,7 @@ EXPECTED = {
     "queue retry": ("D*", {"ids": ["0"]}), "queue cancel": ("D*", {"ids": ["0"]}),
     "trace": ("DHA*", {"what": ["far.example"]}), "audit": ("DA*", {}), "audit dump": ("A", {}), "audit verify": ("A", {}),
     "mail search": ("D", {"user": ["$user"]}), "mail purge": ("D", {"user": ["$user"], "subject": "none"}),
+    "mail purge list": ("D*", {}),
     "phishing list": ("D*", DOMAIN), "phishing report": ("U", {"user": "$user", "id": "M0"}),
     "junk list": ("D", {"user": ["$user"]}), "junk release": ("DH", {"user": "$user", "uid": 99}), "user download": ("D", GONE),
     "backup sources": ("", {}), "backup points": ("", {"source": "/none"}), "user restore": ("", {"user": "$user", "source": "/none"}),
