@@ -384,6 +384,8 @@ def mail(s, node):
                  "undelete matching --deleted-since 1h --since 2019-01-01", "expire set cluster Trash 30", "expire list", "expire run",
                  "expire remove cluster Trash"):
         s.ctl(line)
+    for purge in (s.ctl("mail purge list") or {}).get("purges", []):
+        s.ctl("undelete matching --purge ID", ID=purge["purge"])
     s.ctl("phishing report nobody@example.org M0", 3, "no such user")
     s.ctl("phishing list")
     s.ctl("mail purge --yes", 2, "no criterion")
