@@ -4,6 +4,7 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/storage/backup_sources.h"
 #include "node/transfer/stream/restore.h"
+#include "protocol/admin/result.h"
 
 enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
 
@@ -75,7 +76,7 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
                   json_string("What is withheld was revoked after the backup. To give access again, use mailctl user "
                               "passwd, user unlock, user forward or share add."));
     if (r->unfinished) {
-        flow_note(f, json_string(unfinished_hint));
+        admin_incomplete(f->answer, json_string(unfinished_hint));
         f->hint = unfinished_hint;
     }
     if (s->over_quota)
@@ -83,7 +84,7 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
     if (f->status == ERR_QUOTA || f->status == ERR_MESSAGES)
         f->hint = quota_hint;
     if (s->n)
-        flow_note(f, json_string(reused_hint));
+        admin_incomplete(f->answer, json_pack("s+", "Some users were skipped. ", reused_hint));
     if (r->loaded.lists_left)
         flow_note(f, json_sprintf("The user has not been put back on their lists (%u): %s. See: mailctl alias add",
                                   r->loaded.lists_left, r->loaded.list_names));
@@ -281,7 +282,7 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
              "the others, if a room's booking conflicts with a present one, or if calendars and contacts have to wait for "
              "`mailctl upgrade finalize`.\n\n"
              "Mail belongs to an account, not to its address. If the address now belongs to a different account, a "
-             "restore of all users skips it and says so, and --user is refused. --into-new-account overrides that.\n\n"
+             "restore of all users skips it and exits with 1, and --user is refused. --into-new-account overrides that.\n\n"
              "In a versioned bucket, objects that were deleted or overwritten are read from their kept versions. If the "
              "list of restore points itself was replaced, use --as-of.\n\n"
              "To restore a whole cluster, see `maild restore` in maild(8).",

@@ -188,11 +188,11 @@ static json_t *answer_of(struct inquiry *inquiry, struct store_view *v)
             trail_take(inquiry->trail, q->answers[i].node, buf_slice(&q->answers[i].bytes));
         else
             json_array_append_new(silent, admin_node_name(v, q->answers[i].node));
-    json_t *notes = json_array();
+    json_t *answer = json_pack("{s:o, s:o, s:[]}", "backups", rows_of(v, inquiry->trail), "silent", silent, "notes");
     for (size_t i = 0; i < json_array_size(silent); i++)
-        json_array_append_new(notes, json_sprintf("%s did not answer: its backups are not listed.",
-                                                  json_string_value(json_array_get(silent, i))));
-    return json_pack("{s:o, s:o, s:o}", "backups", rows_of(v, inquiry->trail), "silent", silent, "notes", notes);
+        admin_incomplete(answer, json_sprintf("%s did not answer: its backups are not listed.",
+                                              json_string_value(json_array_get(silent, i))));
+    return answer;
 }
 
 static void answered(struct task *t)

@@ -307,7 +307,7 @@ ADMIN_OPERATION(storage_test, 1320, test_begin,
     .name = "storage test",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_NONE,
-    .fails_unless = "passed",
+    .fails_unless = "passed", .checks = true,
     .summary = "Check the bucket from this node",
     .about = "Writes an object of 4 MiB, reads it back whole and by range, deletes it, and shows how long each step "
              "took. Every node reads from the bucket, so run it on each.\n\n"

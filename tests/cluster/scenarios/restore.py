@@ -133,9 +133,10 @@ def reused_address(node, folder, reused, aliased, removed):
     node.ctl("user", "remove", removed, "--yes")
 
     for run in "first", "second":  # the second run recognizes the account that the first one re-created
-        said = restore(node, folder)
+        r = node.ctl("restore", folder, "--json", ok=False)
+        said = json.loads(r.stdout)
         notes = " ".join(said["notes"])
-        check(said["skipped_users"] == 2 and reused in notes and aliased in notes, f"{run} restore of all users: {said}")
+        check(r.returncode == 1 and said["skipped_users"] == 2 and reused in notes and aliased in notes, f"{run} restore of all users: {said}")
     expect(node, reused, {}, "restore of all users")
     expect(node, removed, {"INBOX": 1}, "restore of all users")
     shares = json.loads(node.ctl("share", "list", "--json").stdout)["shares"]
