@@ -53,7 +53,7 @@ bool deleted_selects_items(const struct admin_call *c)
 {
     const struct admin_request *r = &c->request;
     return (only_allows(c, "calendars") || only_allows(c, "contacts")) && !admin_arg_string(r, "mailbox") &&
-           !admin_arg_string(r, "message") && !admin_arg_string(r, "to");
+           !admin_arg_string(r, "message") && !admin_arg_string(r, "to") && !admin_arg_bool(r, "discarded");
 }
 
 static bool is_selected(const struct walk *w, const struct dav_kept *k)

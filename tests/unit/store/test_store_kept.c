@@ -1,6 +1,7 @@
-#include "tests/unit/store/support_state.h"
+#include "tests/unit/store/support_sieve.h"
 
 #include "store/apply/state.h"
+#include "store/safe_defaults.h"
 
 /* Deleted mail comes back for a time, and goes after it. */
 
@@ -337,6 +338,115 @@ static void test_early(void **state)
     fx_close(&b.f);
 }
 
+static void discard(struct box *b, uint64_t to, unsigned n, enum kept_reason reason)
+{
+    for (unsigned i = 0; i < n; i++) {
+        struct fx_sieve x;
+        fx_sieve_begin(&x, 100 + i);
+        fx_sieve_effects(&x, &x.deliver, to)->reason = reason;
+        assert_int_equal(fx_sieve_end(&b->f, &x), 0);
+    }
+}
+
+/* A flood neither evicts deleted mail nor keeps it from being retained, also while upkeep lags. */
+static void test_discarded_goes_first(void **)
+{
+    struct box b;
+    start_steps(&b, 10000, STEP);
+    fx_format(&b.f, STORE_FORMAT_SAFE_DEFAULTS);
+    discard(&b, b.a, 1, KEPT_FILTERED);
+    assert_int_equal(deleted(&b, 6), 7);
+    discard(&b, b.a, 40, KEPT_BLOCKED);
+    assert_in_range(account(&b).discarded_messages, 10, 13);
+    fx_scrub(&b.f);
+    assert_int_equal(deleted(&b, 1), 8);
+    assert_int_equal(account(&b).discarded_messages, 1);
+    assert_int_equal(deleted(&b, 3), 8);
+    assert_int_equal(account(&b).discarded_messages, 0);
+    fx_scrub(&b.f);
+    fx_close(&b.f);
+}
+
+/* When the disks are full, any account's discarded mail goes before older deleted mail, unless it is held. */
+static void test_discarded_goes_early(void **)
+{
+    struct box b;
+    start(&b, 0);
+    fx_format(&b.f, STORE_FORMAT_SAFE_DEFAULTS);
+    uint64_t other = fx_user(&b.f, "b@x.org", 0);
+    deleted(&b, 1);
+    days_pass(&b, 2);
+    discard(&b, other, 2, KEPT_FILTERED);
+    b.f.s->step = 2;
+    early(&b);
+    assert_string_equal(fx_kept(&b.f, other), "");
+    assert_string_equal(fx_kept(&b.f, b.a), "INBOX 1");
+
+    discard(&b, b.a, 1, KEPT_FORWARDED);
+    discard(&b, b.a, 1, KEPT_POLICY);
+    user_set(&b, 1, -1, 1000);
+    discard(&b, b.a, 5, KEPT_FORWARDED);
+    early(&b);
+    days_pass(&b, 30);
+    assert_int_equal(account(&b).discarded_messages, 6);
+    fx_scrub(&b.f);
+    user_set(&b, 0, -1, -1);
+    fx_scrub(&b.f);
+    days_pass(&b, 1);
+    assert_int_equal(account(&b).kept_messages, 0);
+    fx_close(&b.f);
+}
+
+/* Returns the entry's status. */
+static int purge_change(struct box *b, uint64_t modseq, uint32_t uid, uint64_t purge, bool mark)
+{
+    Merlion__Kept which = MERLION__KEPT__INIT, *list[] = {&which};
+    Merlion__Undelete u = MERLION__UNDELETE__INIT;
+    COMMAND(c, undelete, UNDELETE, u);
+    which.modseq = modseq;
+    which.uid = uid;
+    u.account = b->a;
+    u.kept = list;
+    u.n_kept = 1;
+    u.purge = purge;
+    u.mark = mark;
+    assert_int_equal(fx_run(&b->f, &c), 0);
+    return b->f.result->account_status[0];
+}
+
+/* Only the undo of its purge restores a message, and one that the user had deleted stays deleted. */
+static void test_purge_marks(void **)
+{
+    struct box b;
+    Merlion__UidRange second = MERLION__UID_RANGE__INIT, *list[] = {&second};
+    Merlion__Expunge x = MERLION__EXPUNGE__INIT;
+    COMMAND(c, expunge, EXPUNGE, x);
+    start(&b, 0);
+    fx_format(&b.f, STORE_FORMAT_SAFE_DEFAULTS);
+    fx_append(&b.f, b.inbox, 1, 2, 0, NULL);
+    fx_expunge(&b.f, b.inbox, "1", true);
+    uint64_t by_user = b.f.result->modseq;
+    second.first = second.last = 2;
+    x.mailbox = b.inbox;
+    x.uids = list;
+    x.n_uids = 1;
+    x.even_undeleted = true;
+    x.purge = 7;
+    assert_int_equal(fx_run(&b.f, &c), 0);
+    uint64_t by_purge = b.f.result->modseq;
+    assert_int_equal(purge_change(&b, by_user, 1, 7, true), 0);
+    assert_int_equal(purge_change(&b, by_user, 1, 8, true), ERR_DENIED);
+    assert_int_equal(purge_change(&b, by_purge, 2, 8, false), ERR_DENIED);
+    assert_int_equal(fx_undelete(&b.f, b.a, "1:2", NULL), 0);
+    assert_string_equal(fx_uids(&b.f, b.inbox), "");
+    assert_int_equal(purge_change(&b, by_user, 1, 7, false), 0);
+    assert_int_equal(purge_change(&b, by_purge, 2, 7, false), 0);
+    assert_string_equal(fx_kept(&b.f, b.a), "INBOX 1");
+    assert_int_equal(fx_undelete(&b.f, b.a, "1", NULL), 0);
+    assert_string_equal(fx_uids(&b.f, b.inbox), "3:4");
+    fx_close(&b.f);
+}
+
 /* Long keywords make no row of a message that is heavier than it counts. */
 static void test_keywords(void **state)
 {
@@ -544,6 +654,9 @@ int main(void)
         cmocka_unit_test(test_is_told),
         cmocka_unit_test(test_limit),
         cmocka_unit_test(test_early),
+        cmocka_unit_test(test_discarded_goes_first),
+        cmocka_unit_test(test_discarded_goes_early),
+        cmocka_unit_test(test_purge_marks),
         cmocka_unit_test(test_hold),
         cmocka_unit_test(test_hold_move),
         cmocka_unit_test(test_hold_bounded),

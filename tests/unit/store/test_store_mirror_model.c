@@ -305,8 +305,13 @@ static void reasons_and_marks_move(void **)
     Merlion__Undelete mark = MERLION__UNDELETE__INIT;
     COMMAND(c, undelete, UNDELETE, mark);
     mx_open(&x, 0);
-    fx_format(x.from, STORE_FORMAT_SAFE_DEFAULTS);
-    fx_format(x.to, STORE_FORMAT_SAFE_DEFAULTS);
+    for (struct fx *f = x.stores; f < x.stores + 2; f++) {
+        Merlion__FormatRaise to = MERLION__FORMAT_RAISE__INIT;
+        COMMAND(finalize, format_raise, FORMAT_RAISE, to);
+        to.format = STORE_FORMAT_SAFE_DEFAULTS;
+        fx_format(f, to.format);
+        assert_int_equal(fx_run(f, &finalize), 0);
+    }
     mark.account = fx_user(x.from, users[0], 0);
     uint64_t inbox = fx_mailbox(x.from, mark.account, "INBOX");
     fx_append(x.from, inbox, 1, 2, 0, NULL);
