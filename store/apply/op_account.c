@@ -195,6 +195,15 @@ static void account_activate(struct store *s, struct account *a)
     members_notify(s, a->id);
 }
 
+/* The directory sync lifts only its own lock. An administrator's removes or changes the mark, or is stricter. */
+static bool directory_lock_holds(struct store *s, const struct account *a, const char *expected)
+{
+    struct slice mark;
+    return a->r.state == ACCOUNT_NO_LOGIN &&
+           batch_attribute_get(s, owner_account(a->id), SLICE_LITERAL("directory.lock"), &mark) &&
+           slice_eq(mark, slice_str(expected));
+}
+
 void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     const Merlion__UserSet *u = c->user_set;
@@ -214,7 +223,9 @@ void op_user_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
         op_refuse(r, ERR_CONFLICT, "the password was changed meanwhile");
         return;
     }
-    if (u->if_active && a->r.state != ACCOUNT_ACTIVE) {
+    if ((u->if_active && a->r.state != ACCOUNT_ACTIVE) ||
+        (u->if_directory_lock[0] && s->st.format >= STORE_FORMAT_SAFE_DEFAULTS &&
+         !directory_lock_holds(s, a, u->if_directory_lock))) {
         op_refuse(r, ERR_CONFLICT, "the user is locked already");
         return;
     }

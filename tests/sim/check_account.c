@@ -142,7 +142,10 @@ void model_user_set(const struct run *run)
     for (unsigned i = 0; i < model.account_n; i++) {
         if (strcmp(model.accounts[i].address, u->address) != 0)
             continue;
-        model_expect(run, 0, "user set");
+        const bool is_refused = u->if_directory_lock[0] && check_format() >= STORE_FORMAT_SAFE_DEFAULTS;
+        model_expect(run, is_refused ? ERR_CONFLICT : 0, "user set");
+        if (is_refused)
+            return;
         model.accounts[i].held |= u->has_held && u->held;
         if (u->has_locked)
             model.accounts[i].locked = u->locked;

@@ -605,6 +605,10 @@ static void user_set(struct client *c)
     op.has_locked = !op.has_quota;
     op.locked = sim_chance(500000) && (op.has_locked || (op.has_quota_messages && !plan.dav));
     op.has_held = op.held = !plan.tidy && sim_chance(300000);
+    /* No account has the mark of a directory. Refusing to unlock one that is not locked keeps the history as it is. */
+    for (const struct model_account *a = model.accounts; a < model.accounts + model.account_n; a++)
+        if (op.has_locked && !op.locked && !op.held && !a->locked && strcmp(a->address, address) == 0)
+            op.if_directory_lock = "active";
     client_propose(c, &command, NULL);
 }
 

@@ -1,4 +1,5 @@
 #include "store/safe_defaults.h"
+#include "tests/unit/store/support_attributes.h"
 #include "tests/unit/store/support_state.h"
 
 #include "store/domain_place.h"
@@ -614,9 +615,41 @@ static void test_added_lock(void **)
     fx_close(&f);
 }
 
+/* An administrator's lock removes or changes the mark of the directory sync, or makes the state stricter. */
+static void test_directory_unlock(void **)
+{
+    static const struct {
+        const char *mark;
+        bool keep_mail;
+        int status;
+    } rows[] = {{"", true, ERR_CONFLICT},
+                {"no-sending", true, ERR_CONFLICT},
+                {"active", false, ERR_CONFLICT},
+                {"active", true, 0}};
+    struct fx f;
+    fx_open(&f);
+    fx_format(&f, STORE_FORMAT_SAFE_DEFAULTS);
+    assert_int_equal(fx_domain(&f, "x.org", nullptr), 0);
+    assert_int_equal(fx_user(&f, "u@x.org", 0), 1);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        Merlion__UserSet op = MERLION__USER_SET__INIT;
+        COMMAND(c, user_set, USER_SET, op);
+        op.address = text("u@x.org");
+        op.has_locked = op.locked = true;
+        op.keep_mail = rows[i].keep_mail;
+        assert_int_equal(fx_run(&f, &c), 0);
+        assert_int_equal(fx_attribute_set(&f, "1", "directory.lock", rows[i].mark), 0);
+        op.locked = false;
+        op.if_directory_lock = text("active");
+        assert_int_equal(fx_run(&f, &c), rows[i].status);
+    }
+    fx_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_directory_unlock),
         cmocka_unit_test(test_added_lock),
         cmocka_unit_test(test_users),
         cmocka_unit_test(test_barred),
