@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/task.h"
 #include "protocol/admin/readable.h"
+#include "protocol/admin/result.h"
 #include "protocol/csv/apply_input.h"
 #include "protocol/csv/csv.h"
 #include "ctl/connection.h"
@@ -35,7 +36,7 @@ struct talk {
     json_t *notes;              /* about what was ignored or assumed in the file */
     FILE *passwords;            /* with --server: where generated passwords go */
     size_t skipped;             /* lines, with --skip-invalid */
-    json_int_t withheld;        /* changes that would give access back */
+    json_t *result;             /* the plan's "withheld" and "incomplete" */
     bool passwords_seen, passwords_failed;
 };
 
@@ -266,24 +267,20 @@ static enum ctl_exit answer_show(struct talk *t, const char *what, json_int_t n)
             json_object_set(all, "notes", t->notes);
         if (t->skipped > 0)
             json_object_set_new(all, "skipped", json_integer((json_int_t)t->skipped));
-        if (t->withheld > 0)
-            json_object_set_new(all, "withheld", json_integer(t->withheld));
+        json_object_update(all, t->result);
         char *text = json_dumps(all, JSON_INDENT(2));
         ctl_print_escaped(stdout, slice_str(text ? text : "null"));
         putchar('\n');
         free(text);
         json_decref(all);
-    } else if (n == 0 && t->skipped == 0 && t->withheld == 0) {
+    } else if (n == 0 && !admin_is_incomplete(t->result)) {
         puts("Nothing to change: the cluster already matches the file.");
     } else {
         printf("%lld change%s %s.\n", (long long)n, n == 1 ? "" : "s", strcmp(what, "made") == 0 ? "made" : "to make");
         if (t->skipped > 0)
             printf("%zu invalid line%s skipped.\n", t->skipped, t->skipped == 1 ? "" : "s");
-        if (t->withheld > 0)
-            printf("%lld withheld, because a file does not give access back without mailctl apply --restore-access.\n",
-                   (long long)t->withheld);
     }
-    return fflush(stdout) == 0 && t->skipped == 0 ? CTL_OK : CTL_FAILED;
+    return fflush(stdout) == 0 ? ctl_incomplete_print(t->o, t->result) : CTL_FAILED;
 }
 
 static enum ctl_exit wrong(struct talk *t, int code, const char *rest)
@@ -353,7 +350,12 @@ static enum ctl_exit planned(struct talk *t)
         return ctl_fail(t->o, ERR_TIMEOUT, "the cluster matches the file, but a second zone has not confirmed that",
                         "Repeat the command later. See: mailctl status");
     kept_passwords_note(t);
-    t->withheld = number(t, "withheld");
+    t->result =
+        json_pack("{s:o*, s:O*}", "withheld", number(t, "withheld") ? json_integer(number(t, "withheld")) : NULL,
+                  "incomplete", json_object_get(t->answer.data, "incomplete"));
+    if (t->skipped > 0)
+        admin_incomplete(t->result,
+                         json_string("Invalid lines are left out. Correct them, and import the file again."));
     char *question = asked ? mem_strdup(asked) : NULL;
     json_t *preview = json_incref(json_object_get(t->answer.data, "preview"));
     bool good = lines_take(t, t->o->json ? NULL : stdout);
@@ -425,6 +427,7 @@ static enum ctl_exit talk_end(struct talk *t)
         fclose(t->passwords);
     json_decref(t->shown);
     json_decref(t->notes);
+    json_decref(t->result);
     return t->code;
 }
 

@@ -65,12 +65,12 @@ static int plan_step(struct connection *c, const char *verb, json_t *args, struc
     if (rc || !result_keep(answer_r, &r->result))
         return rc;
     *answer_r = remote_answer(json_pack(
-        "{s:O?, s:O?, s:O?, s:O?, s:O?, s:I, s:O*, s:O*, s:O*}", "changes", json_object_get(r->result, "to_make"),
+        "{s:O?, s:O?, s:O?, s:O?, s:O?, s:I, s:O*, s:O*, s:O*, s:O*}", "changes", json_object_get(r->result, "to_make"),
         "wrong", json_object_get(r->result, "error_count"), "passwords",
         json_object_get(r->result, "generates_passwords"), "question", json_object_get(r->result, "question"),
         "preview", json_object_get(r->result, "preview"), "passwords_kept", passwords_kept(r->result), "one_zone",
         json_object_get(r->result, "one_zone"), "error_details", json_object_get(r->result, "error_details"),
-        "withheld", json_object_get(r->result, "withheld")));
+        "withheld", json_object_get(r->result, "withheld"), "incomplete", json_object_get(r->result, "incomplete")));
     return 0;
 }
 

@@ -96,7 +96,7 @@ static void array_write(const char *name, const struct buf *elements, struct buf
 
 static void body_build(struct upload *u)
 {
-    if (json_get_int(u->result, "error_count") > 0 && !admin_is_incomplete(u->result))
+    if (json_get_int(u->result, "error_count") > 0)
         admin_incomplete(u->result, json_string(u->dry_run ? "The file has errors, and would be refused."
                                                            : "Some changes were not made: see the errors."));
     char *members = json_dumps(u->result, JSON_COMPACT | JSON_EMBED);
@@ -219,8 +219,6 @@ static int plan_run(struct upload *u)
     if (rc)
         return rc;
     json_int_t wrong = json_get_int(u->co->data, "wrong");
-    if (wrong == 0 && admin_is_incomplete(u->co->data))
-        json_object_set(u->result, "incomplete", json_object_get(u->co->data, "incomplete"));
     json_object_set_new(u->result, "made", json_integer(json_get_int(u->co->data, "made")));
     json_object_set_new(u->result, "error_count", json_integer(wrong));
     if (wrong == 0)
@@ -258,6 +256,7 @@ static void plan_describe(struct upload *u, json_t *data)
         json_object_set_new(u->result, "one_zone", json_true());
     json_object_set(u->result, "to_make", json_object_get(data, "changes"));
     json_object_set(u->result, "question", json_object_get(data, "question"));
+    json_object_set(u->result, "incomplete", json_object_get(data, "incomplete"));
     json_object_set(u->result, "preview", json_object_get(data, "preview"));
     json_object_set(u->result, "generates_passwords", json_object_get(data, "passwords"));
     json_object_set_new(u->result, "passwords_kept", json_integer(kept));

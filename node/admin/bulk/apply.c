@@ -6,6 +6,7 @@
 #include "node/admin/bulk/apply_record.h"
 #include "node/admin/steps.h"
 #include "base/spool.h"
+#include "protocol/admin/result.h"
 #include "store/domains.h"
 
 #include <stdio.h>
@@ -154,6 +155,7 @@ static json_t *question(const struct apply *a)
     if (gone)
         buf_printf(&b, " %s", users);
     removal_add(&b, a->changes[APPLY_ALIAS_REMOVE].n, "alias", "aliases");
+    removal_add(&b, a->prune || a->prune_users ? a->changes[APPLY_SHARE_END].n : 0, "share", "shares");
     removal_add(&b, a->changes[APPLY_DOMAIN_ALIAS_REMOVE].n, "domain alias", "domain aliases");
     removal_add(&b, a->changes[APPLY_DOMAIN_REMOVE].n, "domain", "domains");
     for (void *at = json_object_iter(a->pruned); at; at = json_object_iter_next(a->pruned, at)) {
@@ -165,9 +167,23 @@ static json_t *question(const struct apply *a)
         buf_printf(&b, "%s the legal hold on %zu %s", buf_len(&b) ? ", and release" : "Release", a->released,
                    a->released == 1 ? "user" : "users");
     buf_append_str(&b, buf_len(&b) ? "?" : "");
+    if (a->changes[APPLY_DOMAIN_REMOVE].n + a->changes[APPLY_DOMAIN_ALIAS_REMOVE].n ||
+        json_object_get(a->pruned, "script"))
+        buf_append_str(&b, " This deletes scripts or DKIM keys. That cannot be undone.");
     json_t *text = buf_len(&b) ? json_stringn((const char *)buf_slice(&b).p, buf_len(&b)) : json_null();
     buf_close(&b);
     return text;
+}
+
+/* For the results of the plan and of the run. */
+static void omissions_add(const struct apply *a, json_t *data)
+{
+    if (a->withheld > 0)
+        admin_incomplete(data, json_sprintf("%zu withheld, because a file does not give access back without mailctl "
+                                            "apply --restore-access.",
+                                            a->withheld));
+    if (a->ignored > 0)
+        admin_incomplete(data, json_sprintf("%zu ignored: the list of changes gives the reasons.", a->ignored));
 }
 
 static void plan_done(struct task *t)
@@ -194,6 +210,7 @@ static void plan_done(struct task *t)
     }
     if (a->withheld > 0)
         json_object_set_new(data, "withheld", json_integer((json_int_t)a->withheld));
+    omissions_add(a, data);
     if (a->passwords_kept > 0)
         json_object_set_new(data, "passwords_kept", json_integer((json_int_t)a->passwords_kept));
     keep(c, a);
@@ -205,7 +222,7 @@ static void plan_now(struct admin_call *c)
     struct apply *a = incoming(c, admin_kept_take(c, kept_free));
     a->prune_users = admin_arg_given(&c->request, "prune_users");
     a->users_max = admin_arg_size(&c->request, "prune_users");
-    a->prune = a->prune_users || admin_arg_bool(&c->request, "prune");
+    a->prune = admin_arg_bool(&c->request, "prune");
     a->restores_access = admin_arg_bool(&c->request, "restore_access");
     a->importer = strcmp(c->request.verb->name, "user import") == 0 ? &c->principal : NULL;
     flow_begin(c, a, c->host->services->behind, plan_work, plan_done);
@@ -240,6 +257,7 @@ static void run_done(struct admin_call *c, struct apply *a, int stopped)
     buf_append_slice(&a->out, buf_slice(&a->errors));
     json_t *data = json_pack("{s:I, s:I, s:I}", "made", (json_int_t)a->made, "changes", (json_int_t)changes, "wrong",
                              (json_int_t)a->error_n);
+    omissions_add(a, data);
     a->planned = false;
     keep(c, a);
     admin_ok(c, data);
@@ -428,12 +446,14 @@ ADMIN_OPERATION(apply, 1630, apply,
         "the last line is the valid one.\n\n"
         "A file does not give access back, because it may be an old export. It lifts no lock, and brings back no password, "
         "app password, forward, redirecting script, share or role that was revoked, and no limit that has been tightened. "
-        "The output names what is withheld (JSON: `withheld` counts it), and the other changes are made. To make these "
-        "changes too, add --restore-access.\n\n"
+        "The output names what is withheld (JSON: `withheld` counts it), the other changes are made, and the exit "
+        "status is 1. To make these changes too, add --restore-access.\n\n"
         "All lines are validated before anything is changed. Errors are reported by file and line, with exit status "
         "2. The command is idempotent: you can repeat it at any time, and an interrupted run then resumes.\n\n"
         "Whatever is not in the file is kept, unless --prune or --prune-users is given. Both ask for confirmation, "
-        "unless --yes is given. Neither removes the scripts or the vacation reply of a user who stays.",
+        "unless --yes is given. They remove only the kinds of things for which the file has a line, so a table of users "
+        "leaves aliases, shares, forwards, roles and shared mailboxes alone. With --prune, a file that has both domains "
+        "and users describes all kinds. Neither removes the scripts or the vacation reply of a user who stays.",
     .manual = "guide/users-and-quotas.md",
     .examples = "mailctl apply accounts --preview\nmailctl apply accounts --passwords new-passwords\n"
                 "mailctl apply accounts --prune\n"
@@ -442,16 +462,17 @@ ADMIN_OPERATION(apply, 1630, apply,
              {"dry_run", ADMIN_BOOL, .help = "show what would change, and change nothing"},
              {"prune", ADMIN_BOOL,
               .help = "remove aliases, domains, shares, forwards, roles, and scripts of domains and the cluster that are not in "
-                      "the file"},
+                      "the file, if it describes that kind"},
              {"prune_users", ADMIN_COUNT,
-              .help = "also remove users that are not in the file, with all their mail; nothing is changed if there "
+              .help = "also remove users that are not in the file, as `mailctl user remove` does; nothing is changed if there "
                       "are more than this many"},
              {"restore_access", ADMIN_BOOL, .help = "also lift locks, and give back what was revoked, where the file says so"},
              {"passwords", ADMIN_STRING, .help = "append generated passwords to this file"},
              {"step", ADMIN_STRING, .inner = true, .required = true, .choices = "text plan lines passwords run",
               .help = "the step to perform"},
              {"text", ADMIN_PASSWORD, .inner = true, .empty_ok = true, .help = "a chunk of the file"}},
-    .destroys = NOTHING,
+    .destroys = "the scripts and DKIM keys of the domains that it removes, and the scripts that it prunes",
+    .destroys_with = "prune",
     .done = "",
     .access = {.flags = RULE_SENSITIVE})
 

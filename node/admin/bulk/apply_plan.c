@@ -694,6 +694,13 @@ static bool user_prune(void *arg, const struct store_account *account)
         domain_keep(p, address_domain(account->address));
         return true;
     }
+    if (account->held) {
+        buf_printf(&p->a->shown, "  user %.*s: the removal is ignored: the user is on legal hold\n",
+                   (int)account->address.n, (const char *)account->address.p);
+        p->a->ignored++;
+        domain_keep(p, address_domain(account->address));
+        return true;
+    }
     struct apply_item *gone = gone_new(p, APPLY_USER, account->address);
     gone->is_room = room_get(p->v, account->id, NULL);
     change_add(p, APPLY_USER_REMOVE, gone);

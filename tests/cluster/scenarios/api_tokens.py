@@ -84,7 +84,8 @@ def role_lines(node, laptop):
                    {"role": "helpdesk", "domains": ["nowhere.example"]}, {"role": "administrator", "domains": [DOMAIN]},
                    {"role": "domain-administrator"}):
         check(node.ctl("apply", "-", text=json.dumps({"grant": BOB, **fields}), ok=False).returncode == 2, fields)
-    node.ctl("apply", "-", "--prune-users", "3", "--yes", text=exported)
+    r = node.ctl("apply", "-", "--prune-users", "3", "--yes", text=exported, ok=False)
+    check(r.returncode == 1 and "withheld" in r.stdout, r)
     check(roles(node) == {}, f"an old export grants a revoked role: {roles(node)}")
 
 

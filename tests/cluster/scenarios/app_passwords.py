@@ -106,7 +106,8 @@ def export_and_restore(t, admin, node, scanner):
     exported, backup = admin.ctl("export", "--hashes").stdout, t.folder("backup")
     admin.ctl("backup", backup, "--plain")
     check(ask(admin, "remove", ANN, "--all")["removed"] == 1, "remove --all")
-    check(json.loads(admin.ctl("apply", "-", "--json", text=exported).stdout)["to_make"] == 0, "an old export revives an app password")
+    check(json.loads(admin.ctl("apply", "-", "--json", text=exported, ok=False).stdout)["to_make"] == 0,
+          "an old export revives an app password")
     check(json.loads(admin.ctl("apply", "-", "--json", "--restore-access", text=exported).stdout)["made"] == 1, "apply of an export")
     check("sha256" not in admin.ctl("audit").stdout, "a hash is in the audit trail")
     session = login(node, "submission", scanner)

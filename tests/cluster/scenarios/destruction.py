@@ -23,6 +23,7 @@ DECLARATION = re.compile(r"(?:With (--[a-z-]+), it|It) deletes .+?\. (?:`mailctl
 
 # Arguments with which an operation would destroy something. For one that is not listed, its first example serves.
 ARGUMENTS = {
+    "apply": "{folder}/accounts --prune",
     "backup run": "{folder}/backup --plain --keep 1",
     "calendar import": f"{{folder}}/script --user {ANN} --overwrite",
     "cluster confirm-time": "",
@@ -62,6 +63,9 @@ def final_ones_ask(t, node, operations):
     folder = t.folder("files")
     with open(os.path.join(folder, "script"), "w") as f:
         f.write("keep;\n")
+    with open(os.path.join(folder, "accounts"), "w") as f:
+        f.write(f'{{"domain": "{DOMAIN}"}}\n')
+    node.ctl("domain", "add", "pruned.example")
     add_user(node, "ann")
     for words in (f"sieve put {ANN} rules {folder}/script", f"user app-password add {ANN} phone", f"user hold {ANN}",
                   f"role grant {ANN} administrator"):

@@ -165,7 +165,9 @@ def old_export(w):
     w.slapd.delete(w.slapd.dn("user4"))
     w.slapd.add_user("successor", at("user4"))
     w.sync()
-    plan = w.ctl("apply", "-", "--yes", text=exported).stdout
+    applied = w.ctl("apply", "-", "--yes", text=exported, ok=False)
+    plan = applied.stdout
+    check(applied.returncode == 1, f"apply ignores fields, and reports success: {applied}")
     check(f'{at("user3")}: "state" is ignored' in plan and w.user("user3")["state"] == "no-login", plan)
     check(f'{at("user4")}: "app_passwords" is ignored' in plan and "Tablet" not in app_passwords("user4"), plan)
     check(at("user5") not in plan and "Tablet" in app_passwords("user5"), plan)

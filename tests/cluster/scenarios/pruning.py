@@ -61,6 +61,11 @@ def run(t: Any) -> None:
     tables(node)
     partial_files(node)
     exports(node)
+    node.ctl("user", "hold", GONE)
+    for option in "--dry-run", "--yes":
+        r = node.ctl("apply", "-", "--prune-users", "1", option, text=USERS, ok=False)
+        check(r.returncode == 1 and "legal hold" in r.stdout, r)
+    node.ctl("user", "release", GONE, "--yes")
     others = [line for line in node.ctl("export").stdout.splitlines() if GONE not in line]
     node.ctl("apply", "-", "--prune-users", "1", "--yes", text=USERS)
     left = node.ctl("export").stdout

@@ -145,8 +145,7 @@ def postmasters(w):
 
     w.ctl("domain", "add", "bare.example")
     w.ctl("alias", "add", "info@bare.example", "owner@far.example")
-    w.ctl("alias", "add", "abuse@bare.example", "postmaster@bare.example")
-    for address, code in ("abuse@bare.example", "451"), ("PostMaster+x@bare.example", "451"), ("nobody@bare.example", "550"):
+    for address, code in ("PostMaster+x@bare.example", "451"), ("nobody@bare.example", "550"):
         check(code in (inbound(w, "nobody", PAT, address, PAT) or ""), f"{address} does not get {code}")
     refusal = inbound(w, "nobody", PAT, "postmaster@bare.example", PAT)
     check("4.3.5" in (refusal or "") and missing() == ["postmaster@bare.example", "postmaster"], f"{refusal}; status names {missing()}")

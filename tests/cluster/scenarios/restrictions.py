@@ -10,7 +10,7 @@ from support.mailctl import ask, fails, queue
 from support.sink import Behaviour, Sink
 from support.smtp import send
 from support.submit import Submit
-from support.totp import enrolled
+from support.totp import enrolled, totp
 from support.upgrading import affected, finalize, previous_cluster, upgrade
 
 DOMAIN, NEW, THIEF = "example.org", "a password that came later", "thief@far.example"
@@ -23,6 +23,13 @@ def logs_in(node: Node, user: str, password: str = PASSWORD) -> bool:
 
 def state(node: Node, user: str) -> str:
     return str(ask(node, "user", "show", user)["state"])
+
+
+def partly(node: Node, text: str, *options: str) -> Any:
+    """The result of `apply` for a file of which something is withheld."""
+    r = node.ctl("--json", "apply", "-", *options, text=text, ok=False)
+    check(r.returncode == 1 and "--restore-access" in json.loads(r.stdout)["incomplete"][0], r)
+    return json.loads(r.stdout)
 
 
 def locks(node: Node) -> None:
@@ -67,7 +74,8 @@ def revocations(node: Node, backup: str) -> None:
     node.ctl("user", "lock", CY)
     enrolled(node, DEE)
     present = node.ctl("export", "--hashes").stdout
-    answer = ask(node, "apply", "-", text=old)
+    check(partly(node, old, "--dry-run")["withheld"] == 8, "the preview")
+    answer = partly(node, old)
     check(answer["withheld"] == 8 and node.ctl("export", "--hashes").stdout == present, answer)
     check(ask(node, "apply", "-", "--restore-access", "--dry-run", text=old)["to_make"] == 8, "--restore-access")
     check(logs_in(node, ANN, kept) and not logs_in(node, ANN, stolen), "app passwords after an old export")
@@ -95,7 +103,7 @@ def revocations(node: Node, backup: str) -> None:
     enrolled(node, DEE)
     remove_all()
     for attempt in "first", "second":
-        node.ctl("apply", "-", text=old)
+        partly(node, old)
         check_access(f"{attempt} apply")
 
     node.ctl("user", "remove", ANN, "--yes")
@@ -120,8 +128,56 @@ def next_owner(node: Node) -> None:
         check("withheld" not in answer and logs_in(node, user, phone), f"{attempt} apply for the same user: {answer}")
     node.ctl("user", "remove", user, "--yes")
     node.ctl("user", "add", user, "--password-stdin", text=NEW + "\n")
-    answer = ask(node, "apply", "-", text=old)
+    answer = partly(node, old)
     check((answer["withheld"], answer["to_make"]) == (5, 0) and not logs_in(node, user, phone), answer)
+
+
+def references(node: Node) -> None:
+    """An export does not give the next owner of an address what other people had given to the removed user."""
+    user, team = f"hal@{DOMAIN}", f"team@{DOMAIN}"
+    node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    node.ctl("alias", "add", team, f"Hal+team@{DOMAIN}", BOB)
+    node.ctl("alias", "add", f"own@{DOMAIN}", user)
+    node.ctl("user", "forward", BOB, user, "--keep")
+    node.ctl("share", "add", BOB, user)
+    node.ctl("domain", "add", DOMAIN, "--catch-all", user)
+    node.ctl("settings", "set", "postmaster", user)
+    old = node.ctl("export").stdout
+    node.ctl("user", "remove", user, "--yes")
+    node.ctl("user", "add", user, "--password-stdin", text=NEW + "\n")
+    answer = partly(node, old)
+    check((answer["withheld"], answer["to_make"]) == (6, 0), answer)
+    check(ask(node, "apply", "-", text=json.dumps({"alias": f"new@{DOMAIN}", "targets": [user]}))["made"] == 1, "a new reference")
+    check(ask(node, "apply", "-", "--restore-access", text=old)["made"] == 6, "--restore-access")
+    check(ask(node, "apply", "-", text=old)["changes"] == [], "a confirmed reference is withheld")
+
+
+def recovery_codes(node: Node, backup: str) -> None:
+    """A restored user keeps the second factor, but the recovery codes only if none was used since the backup."""
+    users = [f"{name}@{DOMAIN}" for name in ("ida", "jon")]
+    for user in users:
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    apps = [enrolled(node, user) for user in users]
+    node.ctl("backup", backup, "--plain")
+    totp(node, "verify", users[0], apps[0].recovery[0])
+    for user, left in zip(users, (0, 10)):
+        node.ctl("user", "remove", user, "--yes")
+        said = node.ctl("backup", "restore", backup, "--user", user, "--yes", ok=False)
+        shown = totp(node, "show", user)
+        check(shown["enabled"] and shown["recovery_codes_left"] == left, f"{shown} after {said}")
+        check(("recovery codes" in said.stdout + said.stderr) == (left == 0), said)
+
+
+def dkim_keys(node: Node) -> None:
+    def has_keys() -> bool:
+        return "_domainkey" in node.ctl("domain", "dns", "sold.example").stdout
+
+    node.ctl("domain", "add", "sold.example")
+    node.ctl("domain", "sign", "sold.example")
+    check(has_keys(), "no keys were made")
+    node.ctl("domain", "remove", "sold.example", "--yes")
+    node.ctl("domain", "add", "sold.example")
+    check(not has_keys(), "the next owner of a domain has its keys")
 
 
 def imports(node: Node, folder: str) -> None:
@@ -174,5 +230,8 @@ def run(t: Any) -> None:
     revocations(node, t.folder("backup"))
     next_owner(node)
     imports(node, t.folder("import"))
+    references(node)
+    recovery_codes(node, t.folder("codes"))
+    dkim_keys(node)
     cluster.verify()
     across_upgrade(t)

@@ -170,7 +170,7 @@ def apply_and_export(w):
     w.raw("sieve", "delete", f"ida@{DOMAIN}", "large")
     w.raw("user", "vacation", f"ann@{DOMAIN}", "--off")
     w.raw("user", "forward", f"ann@{DOMAIN}", "--off")
-    equal(w.json("apply", "-", data=exported)["made"], 2)
+    equal(w.json("apply", "-", data=exported, code=1)["made"], 2)
     equal(w.json("apply", "-", "--restore-access", data=exported)["made"], 1)
     equal(sieve_lines(w), before)
     pruned = w.json("apply", "-", "--prune", "--dry-run", data=b"\n".join(x for x in exported.split(b"\n") if x not in before))["changes"]
