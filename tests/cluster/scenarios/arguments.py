@@ -10,7 +10,7 @@ import time
 from support.api import Api
 from support.cluster import PASSWORD, check
 from support.mail import Imap
-from support.mailctl import ask
+from support.mailctl import ask, outcome
 
 DAY_S = 24 * 3600
 DOMAIN = "example.sg"
@@ -106,7 +106,7 @@ def harmless(node):
     node.ctl("user", "hold", ANN)
     check(node.ctl("user", "release", ANN, ok=False).returncode == USAGE, "a legal hold is released without a question")
     for row in ask(node, "settings", "list")["settings"]:
-        preview = ask(node, "settings", "set", row["name"], row["value"] or row["default"], "--preview")
+        preview = outcome(node, "settings", "set", row["name"], row["value"] or row["default"], "--preview")
         check(preview["effects"] == [], f"{row['name']} keeps its value, and has the effects {preview}")
 
 
