@@ -297,6 +297,7 @@ static void batch_repeat(struct store *s)
         apply_command(s, a.at, read_bytes(&in, COMMAND_MAX), a.is_refused);
     }
     s->events = events;
+    s->env->users_changed_index = users_changed_index;
 }
 
 /* Commands check their values first. If a check is missing and a key is impossible, all replicas find that at the same place. */
@@ -371,6 +372,7 @@ int store_dry_run(struct store *s, struct slice command, struct bytes **result_r
 {
     ProtobufCAllocator allocator = {arena_allocate, arena_release, &s->command_arena};
     const struct store_events events = s->events;
+    const uint64_t users_changed_index = s->env->users_changed_index;
     Merlion__Result r = MERLION__RESULT__INIT;
     int rc = store_batch_begin(s);
     if (rc)
