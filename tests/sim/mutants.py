@@ -331,6 +331,8 @@ MUTANTS = {
     "given-attributes-too-early": [("store/apply/op_attributes.c", "if (s->st.format < STORE_FORMAT_ATTRIBUTES)", "if (false)")],
     "attributes-of-alias-inherited": [("store/apply/op_alias.c", "    attributes_drop(s, owner_alias(address));\n", "")],
     "attributes-of-domain-inherited": [("store/apply/op_domain.c", "        attributes_drop(s, owner_domain(name));\n", "")],
+    "deleted-folder-forgotten": [("store/apply/op_mailbox.c", "!m->r.selectable || account_hidden", "m->r.exists == 0 || account_hidden")],
+    "deleted-folder-logged-too-early": [("store/apply/op_mailbox.c", "s->st.format < STORE_FORMAT_SAFE_DEFAULTS || !m", "!m")],
     "attributes-not-purged": [("store/apply/chore.c", " && prefix_drop(s, TABLE_ATTRIBUTE, part, &left)", "")],
     "reset-keeps-app-passwords": [("store/apply/op_account.c", "&& !u->keep_app_passwords", "&& u->keep_app_passwords")],
     "rehash-ends-app-passwords": [("store/apply/op_account.c", "!u->password_was[0] && !u->keep_app_passwords", "!u->keep_app_passwords")],

@@ -178,6 +178,19 @@ def purge_and_restore(page, node, users):
     page.see("Restored 1 message")
     check([inbox_size(node, user) for user in users] == [0, 1], "the message is not restored")
 
+    imap = Imap(node, users[0], app_password(node, users[0]))
+    for command in "CREATE Plans/2026", "DELETE Plans/2026", "DELETE Plans":
+        imap.do(command)
+    page.fill("User", users[0])
+    page.fill("Folder", "Plans")
+    page.click("button", "Show")
+    page.see("Deleted folders: Plans, Plans/2026")
+    page.click("button", "Restore all")
+    page.click("button", "Restore")
+    page.see("Folders re-created: 2")
+    check(len(imap.do('LIST "" Plans*')) == 2, "the empty folders are not restored")
+    imap.logout()
+
 
 def false_positives(page, node, user):
     partner = "pat@partner.example"
