@@ -297,7 +297,6 @@ static void batch_repeat(struct store *s)
         apply_command(s, a.at, read_bytes(&in, COMMAND_MAX), a.is_refused);
     }
     s->events = events;
-    s->env->users_changed_index = users_changed_index;
 }
 
 /* Commands check their values first. If a check is missing and a key is impossible, all replicas find that at the same place. */
@@ -388,6 +387,7 @@ int store_dry_run(struct store *s, struct slice command, struct bytes **result_r
     *result_r = rc ? nullptr : bytes_copy(result_pack(s, &r));
     store_batch_abort(s);
     s->events = events;
+    s->env->users_changed_index = users_changed_index;
     return rc;
 }
 
