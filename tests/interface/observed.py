@@ -565,8 +565,9 @@ def removal(s):
 def offline(s, n3):
     s.maild("check --config n3.conf")
     s.maild("check --config n4.conf", 1, "never started")
-    s.maild("recover --config n3.conf")
+    s.maild("recover --config n3.conf", 2)
     s.maild("convert missing --config n4.conf", 1, "no such directory")
+    s.maild("reset --config n3.conf", 2)
     s.maild("reset --config n3.conf --yes")
     if s.maild("restore saved --config n3.conf"):  # the restored node shows the metrics of the optional modules
         proxied = f"[listener proxied]\nprotocol = imap\nlisten = 127.0.0.2:{n3.port['imap']}\n"

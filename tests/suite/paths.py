@@ -143,6 +143,8 @@ STEPS_OF = {
     "node/core/runtime/address": "idn",
     "node/core/runtime/installed": "rolling-restart",
     "node/core/runtime/one_zone": "two-zones zone-outage",
+    "node/core/cluster/zones": "two-zones two-zones-default",
+    "node/admin/upgrade/zones": "two-zones-default",
     "node/admin/zone_rules": "two-zones zone-outage",
     "node/mailbox/mailstore/durable": "zone-outage",
     "protocol/imap/unchanged": "zone-outage",
@@ -209,7 +211,7 @@ STEPS_OF = {
     "replication/core/join": "attack joining upgrade",
     "replication/core/cluster_time": "+sim-mutants +jepsen-like clock-jump operator queue-clocks",
     "replication/core/": "+sim-mutants +jepsen-like apart catch-up disk-full heal-body outage transfer sole-voter "
-                         "slow-nodes two-zones tiebreaker-* "
+                         "slow-nodes two-zones two-zones-default tiebreaker-* "
                          "zone-outage member-removal",
     "replication/serving": "+sim-mutants slow-nodes disk-full one-bad-node",
     "replication/health": "+sim-mutants slow-nodes two-zones tiebreaker-standby",
