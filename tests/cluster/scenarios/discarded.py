@@ -1,6 +1,7 @@
 """Mail that is accepted but reaches no mailbox can be restored by choice, and a legal hold retains all of it. Journal reports wait
 for an archive that is full or missing."""
 import re
+import shlex
 import smtplib
 
 from support.api import Api
@@ -17,8 +18,8 @@ RULES = ('require "reject"; if header :contains "subject" "drop" { discard; }\n'
 
 
 class World:
-    def __init__(self, node):
-        self.node, self.ctl = node, node.ctl
+    def __init__(self, node, backups):
+        self.node, self.ctl, self.backups = node, node.ctl, backups
         self.ctl("domain", "add", DOMAIN)
         self.other = self.user("other")
 
@@ -137,6 +138,26 @@ def hold(w):
     check("left" in w.retained(held) or "left" in w.ctl("mail", "search", "--user", held).stdout, "a leaver's mail escapes the hold")
 
 
+def purged(w):
+    di = w.user("di", RULES)
+    for name in "phish deleted", "letter":
+        w.send(name, di)
+    w.expunge(di)
+    for name in "phish", "phish drop":
+        w.send(name, di)
+    w.ctl("backup", w.backups, "--plain")
+    undo = ask(w.node, "mail", "purge", "--user", di, "--subject", "phish", "--yes")["undo"]
+    equal(w.retained(di), {"letter": "deleted", "phish": "purged", "phish deleted": "purged", "phish drop": "purged"})
+    equal(w.seen_by(di), ["letter"])
+    for options in (), ("--discarded",), ("--message", "<phish@submit>"):
+        w.ctl("undelete", di, *options)
+    said = w.ctl("backup", "restore", w.backups, "--user", di).stdout
+    equal(w.inbox(di), ["letter"])
+    check("Purged messages that were left out: 1" in said, said)
+    w.ctl(*shlex.split(undo)[1:])
+    equal((w.inbox(di), w.retained(di)), (["letter", "phish"], {"phish deleted": "deleted", "phish drop": "filter"}))
+
+
 def journal(w):
     archive, second = w.user("archive"), w.user("second")
     w.ctl("settings", "set", "journal.to", archive)
@@ -169,10 +190,10 @@ def journal(w):
 def run(t):
     cluster = previous_cluster(t, nodes=1)
     upgrade(cluster)
-    w = World(cluster.nodes[0])
+    w = World(cluster.nodes[0], t.folder("backups"))
     before_finalize(w)
     finalize(cluster)
-    for part in filters, blocks, flood, hold, journal:
+    for part in filters, blocks, flood, hold, purged, journal:
         part(w)
         t.say(f"{part.__name__}: ok")
     cluster.verify()
