@@ -156,7 +156,7 @@ static void position_check(struct store *s, bool whole)
     if (store_view_index(v) == model.frontier) { /* others may have gone on while the view was opened */
         check_learn(v);
         if (whole || sim_now_us() >= whole_next_us) {
-            whole_next_us = sim_now_us() + WHOLE_EVERY_US;
+            whole_next_us = sim_now_us() + WHOLE_EVERY_US / (plan.sieve ? 16 : 1); /* to see the order of evictions */
             check_whole(v);
         } else {
             check_touched(v);

@@ -416,7 +416,7 @@ static uint64_t upkeep_of(struct client *c, uint64_t staged)
     COMMAND(Upkeep, upkeep, UPKEEP);
     Merlion__Result *r = NULL;
     op.staged = staged;
-    op.early = plan.keep && sim_chance(20000);
+    op.early = plan.keep && sim_chance(plan.sieve ? 100000 : 20000);
     uint64_t more = client_propose(c, &command, &r) == 0 ? r->id : 0;
     if (r)
         merlion__result__free_unpacked(r, NULL);

@@ -422,6 +422,7 @@ void plan_draw(void)
     plan.rights =
         (sim_seed % 100000 >= 900 && sim_seed % 100000 < 950) || (sim_seed % 100000 >= 375 && sim_seed % 100000 < 400);
     plan.sieve = sim_seed % 100000 >= 850 && sim_seed % 100000 < 900;
+    plan.keep |= plan.sieve && !plan.tidy; /* for discarded mail */
     plan.compact = sim_seed % 100000 >= 125 && sim_seed % 100000 < 150;
     plan.repack = sim_seed % 100000 >= 100 && sim_seed % 100000 < 125;
     plan.dav = sim_seed % 100000 >= 150 && sim_seed % 100000 < 175;
