@@ -11,7 +11,6 @@
 #include "protocol/csv/csv.h"
 #include "ctl/connection.h"
 #include "ctl/preview.h"
-#include "ctl/prompt.h"
 #include "ctl/run.h"
 #include "ctl/text_file.h"
 #include "ctl/accounts.h"
@@ -320,7 +319,7 @@ static bool agreed(struct talk *t, const char *question, const json_t *preview)
     if (rv > 0 && preview_print(preview) && !question)
         question = "Continue?";
     if (rv >= 0)
-        rv = question && !t->o->yes ? confirm(question, &detail) : 0;
+        rv = question ? preview_question(t->o, question, &detail) : 0;
     if (rv != 0)
         t->code = ctl_fail(t->o, rv, detail.text, NULL);
     return rv == 0;

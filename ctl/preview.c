@@ -135,6 +135,18 @@ static bool warning_print(const struct options *o)
     return warns;
 }
 
+int preview_question(const struct options *o, const char *question, struct err_detail *e)
+{
+    struct buf text = {0};
+
+    if (admin_loss_is_final(o->verb, o->args))
+        admin_loss_write(o->verb, "", " ", &text);
+    buf_printf(&text, "%s%c", question, '\0');
+    int rc = o->yes ? 0 : confirm((const char *)buf_slice(&text).p, e);
+    buf_close(&text);
+    return rc;
+}
+
 int preview_confirm(const struct options *o, const char *question, struct err_detail *e)
 {
     bool is_final = admin_loss_is_final(o->verb, o->args) && !json_get_bool(o->args, "dry_run");
@@ -143,15 +155,7 @@ int preview_confirm(const struct options *o, const char *question, struct err_de
     if (wanted < 0)
         return wanted;
     bool warns = !has_preview(o) || ((wanted || command_of(o)->always_previews) && warning_print(o));
-    if (o->yes || (!question && !(wanted && warns)))
-        return 0;
-    struct buf text = {0};
-    if (is_final)
-        admin_loss_write(o->verb, "", " ", &text);
-    buf_printf(&text, "%s%c", question ? question : "Continue?", '\0');
-    int rc = confirm((const char *)buf_slice(&text).p, e);
-    buf_close(&text);
-    return rc;
+    return question || (wanted && warns) ? preview_question(o, question ? question : "Continue?", e) : 0;
 }
 
 void preview_print_whole(const json_t *preview)

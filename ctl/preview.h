@@ -15,6 +15,8 @@ bool preview_print(const json_t *preview);
 /* For --preview: also prints the notes, which cause no question. */
 void preview_print_whole(const json_t *preview);
 
+/* Asks unless --yes is given. Before the question, it says what the command destroys if that cannot be undone. */
+int preview_question(const struct options *o, const char *question, struct err_detail *e);
 /* Shows the command's preview if that is wanted, then asks `question`. With question NULL, it asks only if the preview warns of
  * something. Returns 0 to go ahead, or an error with the reason in e. */
 int preview_confirm(const struct options *o, const char *question, struct err_detail *e);

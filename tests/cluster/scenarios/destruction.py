@@ -150,8 +150,13 @@ def imported(node, user):
 
 
 def cut_over(node, user):
-    return deleted_at_source(node, user, lambda url: node.ctl("migration", "start", DOMAIN, url, "--user", user, "--password-stdin", text="secret\n"),
-                             lambda _: node.ctl("migration", "cutover", DOMAIN, "--user", user, "--allow-deletions", "--yes"))
+    def start(url):
+        node.ctl("migration", "start", DOMAIN, url, "--user", user, "--password-stdin", text="secret\n")
+        wait_for(lambda: ask(node, "migration", "status", DOMAIN)["users"][0]["state"] == "in-step", 60, "the first copy is not complete")
+
+    def cut(_):
+        node.ctl("migration", "cutover", DOMAIN, "--user", user, "--allow-deletions", "--yes")
+    return deleted_at_source(node, user, start, cut)
 
 
 def purged(node, user):
