@@ -263,7 +263,11 @@ static void test_domain_aliases(void **state)
     refuses(&f, "{\"domain\": \"x.net\", \"catch_all\": \"none\"}", "has no catch-all");
     refuses(&f, "{\"setting\": \"journal.of\", \"value\": \"x.net\"}", "journal.of");
     struct apply *a = planned(&f, "{\"domain\": \"y.org\"}", true, -1);
-    expect(&a->shown, "+ domain y.org\n- alias a@x.org\n- domain alias x.net\n- domain x.org\n");
+    expect(&a->shown, "+ domain y.org\n- domain alias x.net\n"); /* it describes no aliases, and one keeps x.org */
+    apply_free(a);
+    a = planned(&f, "{\"domain\": \"y.org\"}\n{\"alias\": \"b@y.org\", \"targets\": \"b@far.example\"}", true, -1);
+    expect(&a->shown,
+           "+ domain y.org\n+ alias b@y.org: b@far.example\n- alias a@x.org\n- domain alias x.net\n- domain x.org\n");
     make(&f, a);
     apply_free(a);
     fx_close(&f);
