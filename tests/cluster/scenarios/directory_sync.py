@@ -8,6 +8,7 @@ from support.cluster import PASSWORD, check, wait_for
 from support.ldap import Proxy, Slapd
 from support.logins import imap_login
 from support.mail import Imap, Smtp, until
+from support.mailctl import outcome, partly
 from support.smtp import send
 
 DOMAIN = "example.org"
@@ -33,7 +34,9 @@ class World:
         return json.loads(self.ctl(*words, "--json").stdout)
 
     def sync(self, *options):
-        return self.answer("directory", "sync", DOMAIN, *options)
+        result = outcome(self, "directory", "sync", DOMAIN, *options)
+        check(("incomplete" in result) == (result["skipped"] + result["held_removals"] > 0), f"what is missing? {result}")
+        return result
 
     def sync_fails(self, code, part=""):
         r = self.ctl("directory", "sync", DOMAIN, ok=False)
@@ -255,7 +258,7 @@ def second_domain(w):
     w.send("sales", "example.edu")
     w.slapd.modify(w.slapd.dn("kim"), mail=["kim@home.example", "kim@example.edu"])
     w.ctl("domain", "networks", DOMAIN, "--all", "127.0.0.0/8", "--yes")
-    w.ctl("directory", "sync", "example.edu")
+    partly(w, "directory", "sync", "example.edu")
     said = w.ctl("directory", "status", "example.edu").stdout
     check("user networks" in said and at("kim") in w.users(), f"a move has ended a limit to networks: {said}")
     w.ctl("user", "networks", at("kim"), "--all", "127.0.0.0/8", "--yes")

@@ -165,7 +165,7 @@ static void command_lines(void **state)
         {"backup /b --keep few", NULL, "KEEP: few is not a number"},
         {"leader transfer --to n2 n3", NULL, "unexpected argument: n3"},
         {"user lock -- -x@y", "user lock", "{\"address\":\"-x@y\"}"},
-        {"backup /b --keep 1 --keep 2", "backup", "{\"folder\":\"/b\",\"keep\":2}"},
+        {"backup /b --keep 1 --keep 2", NULL, "--keep may be given only once"},
         {"mail purge --user a --user b", "mail purge", "{\"user\":[\"a\",\"b\"]}"},
         {"mail purge --subject a --subject=b", NULL, "--subject may be given only once"},
         {"undelete matching --domain a --domain b", NULL, "--domain may be given only once"},
