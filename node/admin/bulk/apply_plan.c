@@ -704,6 +704,7 @@ static bool user_prune(void *arg, const struct store_account *account)
     struct apply_item *gone = gone_new(p, APPLY_USER, account->address);
     gone->is_room = room_get(p->v, account->id, NULL);
     change_add(p, APPLY_USER_REMOVE, gone);
+    preview_pruned_user(&p->a->preview, account);
     p->a->gone_messages += account->messages;
     buf_printf(&p->a->shown, "- user %.*s with %llu messages\n", (int)account->address.n,
                (const char *)account->address.p, (unsigned long long)account->messages);

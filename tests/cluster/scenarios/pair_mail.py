@@ -310,6 +310,12 @@ def next_owner(a, b, link):
     drain(a)
     b.report(user, "wanted")
 
+    b.ctl("user", "remove", user, "--yes")
+    wait_for(lambda: user not in a.ctl("alias", "show", alias).stdout, 30, "the alias keeps the removed user")
+    last = json.loads(b.ctl("user", "removed", "list", "--json").stdout)["users"][-1]
+    b.ctl("user", "reinstate", user, "--id", str(last["id"]))
+    wait_for(lambda: user in a.ctl("alias", "show", alias).stdout, 30, "the reinstated user does not return to the alias")
+
 
 def renamed_domain(a, b, _):
     a.ctl("alias", "add", "theirs@a.example", "boss@new.example")

@@ -251,7 +251,7 @@ def before_finalize(t, w):
     w.ctl("queue", "cancel", "--all", "--yes", ok=False)
     w.set("queue.routes", f"* host=127.0.0.1:{w.remote.port} tls=none")
     w.set("queue.srs", "auto")
-    postmaster = w.domain("a.example")
+    w.domain("a.example")  # with its postmaster
     w.domain("bank.example")
     w.ctl("user", "forward", w.user(ANN), "client@far.example")
     forwarded(w, SRS, BOSS, ANN)
@@ -262,7 +262,7 @@ def before_finalize(t, w):
     ann = jmap_sending.User(w.node, ANN)
     w.delayed = w.queue
     _, item = jmap_sending.World.held(w, ann, "client@far.example")
-    name, later = ann.name, jmap_sending.envelope(ANN, BOSS, HOLDFOR="7200")
+    later = jmap_sending.envelope(ANN, BOSS, HOLDFOR="7200")
     errors = [ann.send(f"To: {BOSS}", text=("x" * 98 + "\r\n") * 4000, envelope=later).get("type") for _ in range(2)]
     check(errors == [None, "overQuota"], f"two scheduled messages of which one fits: {errors}")
     w.ctl("user", "remove", ANN, "--yes")

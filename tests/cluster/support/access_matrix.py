@@ -50,6 +50,12 @@ def role_revoke_by_apply(d):
     d.ctl("apply", "-", text=json.dumps({"grant": d.address("ada"), "role": "none"}))
 
 
+def users_reinstate(d):
+    for user in d.local:
+        d.ctl("user", "remove", d.address(user))
+        d.ctl("user", "reinstate", d.address(user))
+
+
 def restored_after(*steps):
     """A backup, the steps, and then the removal and the restore of the local users."""
     def step(d):
@@ -148,7 +154,7 @@ LOSSES = {
     "removal": Loss([REMOVE], LOCKED_OUT, "Removal"),
     "address reused": Loss([REMOVE, outlive_clock_skew, lambda d: d.local_add(*d.local), Domain.sync, ADMINISTRATOR_AGAIN],
                            LOCKED_OUT - (LOCAL | DIRECTORY) | CONNECTIONS),
-    "user reinstated": Loss([outlive_clock_skew, REMOVE, each("user", "reinstate", "@"), ADMINISTRATOR_AGAIN], ENDED_BY_USER_RESTORE,
+    "user reinstated": Loss([outlive_clock_skew, users_reinstate, ADMINISTRATOR_AGAIN], ENDED_BY_USER_RESTORE,
                             "Removal, and `user reinstate`", users="local"),
     "user restored": Loss([outlive_clock_skew, restored_after()], ENDED_BY_USER_RESTORE, "Removal, and restore of the user", users="local"),
     "user restored after a reset": Loss([outlive_clock_skew, restored_after(passwords_set)], ENDED_BY_USER_RESTORE | LOCAL | APP,
