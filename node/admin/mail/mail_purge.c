@@ -59,8 +59,9 @@ struct purge {
     unsigned in_flight;
     int64_t reported_ms;
 
-    uint64_t id;    /* of this purge, or the one that is undone; 0: it has no marks */
-    json_t *record; /* in the list of purges (purge_list.h); NULL: none yet, or it needs no further change */
+    uint64_t id;     /* of this purge, or the one that is undone; 0: it has no marks */
+    json_t *record;  /* in the list of purges (purge_list.h); NULL: none yet, or it needs no further change */
+    bool was_listed; /* at the end */
     struct proposal recording;
     uint64_t longest_account; /* of the hits, the one that retains them longest */
     int longest_days;
@@ -297,6 +298,7 @@ static bool is_wholly_undone(const struct purge *p)
 
 static void record_end(struct purge *p)
 {
+    p->was_listed = true;
     if (p->kind == PURGE_MATCHING) {
         json_object_update_new(p->record, json_pack("{s:I, s:I, s:I, s:I}", "messages", (json_int_t)p->changed, "users",
                                                     (json_int_t)p->users, "events", (json_int_t)p->invitations.events,
@@ -476,7 +478,10 @@ static void succeed(const struct purge *p)
     if (p->scan.arrived)
         json_array_append_new(notes, json_string("Mail that was deleted before its domain moved here was skipped. If "
                                                  "the purge included such a domain, name it with --domain."));
-    if (p->matched + p->already_deleted == 0)
+    if (p->matched + p->already_deleted == 0 && p->kind == PURGE_UNDO && p->id && !p->was_listed && !p->dry_run)
+        admin_incomplete(data, json_string("No matching mail of this purge is retained: the ID is wrong, the purge has "
+                                           "been undone, or its time is over. See mailctl mail purge list."));
+    else if (p->matched + p->already_deleted == 0)
         admin_note(data, json_string(
                              p->kind == PURGE_UNDO
                                  ? "No matching deleted mail is retained. For purged mail, see mailctl mail purge list."

@@ -209,6 +209,7 @@ def interrupted(o):
         if "campaign" in row["criteria"]:
             o.ctl("undelete", "matching", "--purge", row["purge"])
     same(left(), 90, "events after the undo")
+    fails(o.node, "the ID is wrong", "undelete", "matching", "--purge", "12345")
     victim.start()
 
 
