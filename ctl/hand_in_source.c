@@ -12,6 +12,7 @@ int handing_source_open(struct handing *x, source_reporter *report)
 {
     struct hand_in *h = x->h;
     const bool is_last = handing_option(x, "last") || handing_option(x, "compare");
+    const char *excluded = json_string_value(json_array_get(json_object_get(h->o->args, "exclude"), 0));
     const struct source_config config = {.from = h->who->from,
                                          .account = h->who->account,
                                          .login = h->who->login ? h->who->login : h->who->account,
@@ -23,6 +24,7 @@ int handing_source_open(struct handing *x, source_reporter *report)
                                          .insecure = handing_option(x, "insecure"),
                                          .is_public_only = handing_option(x, "public_only"),
                                          .lists_details = handing_option(x, "check") || h->new_since_ms,
+                                         .excludes_all = excluded && strcmp(excluded, "*") == 0,
                                          .searches_groupware = hand_in_is_job(h->o) && (is_last || h->new_since_ms),
                                          .message_max = NAMES_MAX,
                                          .lock_wait_s = LOCK_WAIT_S,

@@ -166,7 +166,7 @@ static int mailboxes_arrange(struct imap *im, struct err_detail *e)
     }
     imap_backoff_reset(im);
     if (!im->is_gmail)
-        return exchange_folders_arrange(im, e);
+        return im->s.config.excludes_all ? 0 : exchange_folders_arrange(im, e);
     gmail_folders_arrange(im);
     return 0;
 }

@@ -93,6 +93,7 @@ struct source_config {
     void *token_arg;
     bool is_public_only;          /* no connection to a private address */
     bool lists_details;           /* source_select also gets sizes and dates */
+    bool excludes_all;            /* no folder will be imported, so none is read to find out what it holds */
     bool searches_groupware;      /* mail is also looked for in folders that are not meant for it */
     int64_t wait_max_ms;          /* a longer backoff pauses the import */
     const _Atomic bool *stop;     /* ends a backoff; may be NULL */
