@@ -1,4 +1,5 @@
 """Backup directories are encrypted once the key is saved, and the previous release's plain ones continue until the operator chooses."""
+import base64
 import glob
 import os
 import shlex
@@ -48,6 +49,8 @@ def unsaved_exports(node):
     for target in ">/dev/full", ">/dev/null", ">&-", "| sleep 1", "--json >/dev/null":
         r = subprocess.run(["bash", "-o", "pipefail", "-c", f"{export} {target}"], capture_output=True, text=True)
         check(r.returncode == 1 and "saved" in r.stderr, f"export {target}: {r}")
+    r = subprocess.run(["script", "-qec", export, "/dev/null"], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    check(r.returncode == 1 and "merlion-key-" in r.stdout and "storage key confirm" in r.stdout, f"export to a terminal: {r}")
     api = Api.with_token(node, "--role", "administrator")
     for _ in range(2):
         exported = api.call("storage key export")
@@ -56,14 +59,25 @@ def unsaved_exports(node):
     check(api.refused("storage key confirm", key=older).status == 409, "an older key is taken for the newest")
 
 
-def bucket_without_a_saved_key(t):
+def buckets(t):
     node = t.cluster(nodes=1).nodes[0]
+    user = node.cluster.add_users(1)[0]
     node.ctl("settings", "set", "backup.every_hours", "0")
     with s3_memory.endpoint() as url:
         node.ctl("backup", "set", "--endpoint", url, "--region", "here", "--bucket", "backup", "--access-key", "key", text="secret\n")
         refused(node, 1, "until its key is saved", "run")
         key_save(node)
         node.ctl("backup", "run")
+
+        node.ctl("storage", "key", "rotate")
+        node.ctl("storage", "set", "--endpoint", url, "--region", "here", "--bucket", "mail", "--access-key", "key", text="secret\n")
+        client = Imap(node, user)  # this message fills a pack
+        client.append("INBOX", b"Subject: large\r\n\r\n" + base64.encodebytes(os.urandom(16 << 20)).replace(b"\n", b"\r\n"))
+        client.logout()
+        node.ctl("settings", "set", "storage.after_days", "0", "--yes")
+        wait_for(lambda: ask(node, "storage", "status")["cold_bodies"], 120, "no mail moves to the bucket", every=0.2)
+        status = ask(node, "storage", "status")
+        check(status["old_key_packs"] == status["packs"], f"cold mail needs a key that is not saved: {status}")
     node.stop()
 
 
@@ -125,6 +139,8 @@ def plain_directories(t):
     wait_reports(node, NOTICE)
 
     upgrading.roll_back(cluster)
+    node.ctl("storage", "key", "import", "--key-file", os.path.join(cluster.dir, "storage.key"))
+    subprocess.run([os.path.join(t.build, "mailctl"), "--socket", node.admin, "storage", "key", "export"], check=True, capture_output=True)
     check(backup(node, nightly)["encrypted"] and not backup(node, keyless, "--no-keys")["encrypted"], "the previous release differs")
     upgrading.upgrade(cluster)
     upgrading.finalize(cluster)
@@ -141,5 +157,5 @@ def plain_directories(t):
 
 def run(t):
     new_directory(t)
-    bucket_without_a_saved_key(t)
+    buckets(t)
     plain_directories(t)
