@@ -58,6 +58,8 @@ struct deleted {
     json_t *rows, *by_name;
     uint64_t matched, came, came_bytes, full, present, discarded_left, purged_left;
     int64_t told_ms;
+    uint64_t wanted_bytes; /* of a dry run */
+    bool exceeds_quota;
 };
 
 struct look {
@@ -200,6 +202,7 @@ static bool look_at(void *arg, const struct store_kept *k)
                message_index_take(&d->target, k->email_id, (uint64_t)k->internal_ms)) {
         d->present++;
     } else if (d->dry_run) {
+        d->wanted_bytes += k->size;
         row_count(row_of(d, k->mailbox), k->size);
     } else {
         struct found *f = &d->found[d->n++];
@@ -228,6 +231,7 @@ static void look(struct compute_job *job)
     d->at_end = true;
     if (d->status == 0 && !d->left)
         store_kept_each(l.v, &a, &d->after, d->is_list, look_at, &l);
+    d->exceeds_quota = d->wanted_bytes && a.quota_bytes && a.used_bytes + d->wanted_bytes > a.quota_bytes;
     store_view_close(&l.v);
     job->more = !d->at_end && d->n == 0;
 }
@@ -261,6 +265,9 @@ static void finish(struct deleted *d)
                                                   folders));
     if (json_array_size(d->rows) == 0 && !d->present && !folders && deleted_selects_mail(d->call))
         json_array_append_new(notes, json_string("No matching deleted mail is retained."));
+    if (d->exceeds_quota)
+        admin_incomplete(admin_result(d->call),
+                         json_string("This would be refused: over quota; raise it with mailctl user quota"));
     if (d->full)
         admin_incomplete(admin_result(d->call), json_string("Some messages were not restored because their mailbox is "
                                                             "full. Restore them into another one with --to."));

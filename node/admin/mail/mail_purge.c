@@ -70,6 +70,7 @@ struct purge {
     uint64_t first_entry, last_entry; /* the same without the offset */
     bool is_uncertain;                /* a command timed out, and may still be applied */
     struct mail_position previous;    /* hit */
+    uint64_t user_bytes;              /* for an undo: what that account would use afterwards */
     uint64_t retained_weight;         /* of that hit's account, with its hits so far */
     uint64_t matched, bytes, mailboxes, users, changed;
     uint64_t already_deleted; /* hits that the purge has not taken out of a mailbox */
@@ -344,6 +345,7 @@ static void hit_count(struct purge *p, const struct mail_hit *h)
     }
     if (a->id != p->previous.account) {
         p->users++;
+        p->user_bytes = a->used_bytes;
         p->retained_weight =
             a->kept_bytes - a->discarded_bytes + (a->kept_messages - a->discarded_messages) * RETAINED_OVERHEAD;
     }
@@ -352,6 +354,8 @@ static void hit_count(struct purge *p, const struct mail_hit *h)
     p->matched++;
     p->bytes += h->size;
     p->retained_weight += h->size + RETAINED_OVERHEAD;
+    if (p->kind == PURGE_UNDO && p->dry_run && a->quota_bytes && (p->user_bytes += h->size) > a->quota_bytes)
+        group_add(&p->full, a->id, a->address);
     if (a->held && access_sees_hold(&p->call->principal, a->id))
         group_add(&p->held, a->id, a->address);
     else if (a->keep_days == 0)
@@ -492,6 +496,8 @@ static void succeed(const struct purge *p)
         invitations_report(&p->invitations, outcomes[p->kind], data);
     if (p->kind == PURGE_MATCHING)
         purge_report(p, data);
+    if (p->status)
+        admin_incomplete(data, json_sprintf("This would be refused for some users: %s", p->error.text));
     admin_ok(p->call, data);
 }
 
@@ -536,7 +542,7 @@ static void purge_end(struct purge *p)
                   LOG_U("messages", p->changed), LOG_U("first_index", p->first_entry),
                   LOG_U("last_index", p->last_entry), LOG_S("purge", json_string_value(id)));
     json_decref(id);
-    if (p->status)
+    if (p->status && !(p->dry_run && p->status == ERR_QUOTA))
         fail(p);
     else
         succeed(p);

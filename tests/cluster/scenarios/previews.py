@@ -119,6 +119,11 @@ def refusals(t, node, ann, bob, held):
     check(node.ctl("export").stdout == before, "a preview has changed something")
     node.ctl("verify")
     check(node.readyz(), "a preview has drained the node")
+    for command in f"undelete {ann}", f"undelete matching --user {ann} --subject old --deleted-since 30d":
+        node.ctl("user", "quota", ann, "5")
+        check("over quota" in partly(node, *command.split(), "--preview")["incomplete"][0], f"{command} would fit into five bytes")
+        node.ctl("user", "quota", ann, "0")
+        node.ctl(*command.split(), "--preview")
 
 
 def questions(t, node, ann):
