@@ -60,9 +60,9 @@ def vacation(node, ann):
     check(period() == ("2036-03-24 UTC", "2036-03-30 UTC"), f"with --time-zone UTC, and after export and apply: {period()}")
 
     api = Api.with_token(node, "--role", "administrator")
-    for zone, start, end, wanted in (
+    for zone, start, end, wanted in (  # days on which the clocks change, then skipped and repeated times
             ("Europe/Berlin", "2036-03-24", "2036-03-30", ("2036-03-23 23:00 UTC", "2036-03-30 22:00 UTC")),
-            ("Europe/Berlin", "2036-03-30 02:30", "2036-10-26 02:30", ("2036-03-30 01:30 UTC", "2036-10-26 00:30 UTC")),  # skipped, repeated
+            ("Europe/Berlin", "2036-03-30 02:30", "2036-10-26 02:30", ("2036-03-30 01:30 UTC", "2036-10-26 00:30 UTC")),
             ("America/New_York", "2036-03-09 02:30", "2036-11-02 01:30", ("2036-03-09 07:30 UTC", "2036-11-02 05:30 UTC"))):
         reply = {"text": "Away.", "from": start, "until": end}
         lines = json.dumps({"vacation": ann, **reply}) + "\n" + json.dumps({"setting": "time_zone", "value": zone})
