@@ -36,7 +36,7 @@ def run(t):
         lead(node)
         result = remove(asked, node, "--wait")
         serves_without(node, first)
-        check("reconfiguring" not in result and "incomplete" not in result and not result.get("notes"), f"a warning after the wait: {result}")
+        check(not {"reconfiguring", "incomplete"} & set(result) and not result.get("notes"), f"a warning after the wait: {result}")
     first.stop()
     t.say("--wait: a leader that removes itself, and one that the last follower removes")
 
