@@ -365,7 +365,8 @@ def drill(t, api):
     cluster = trusting_cluster(t)
     other = type(api).with_token(cluster.nodes[0], strict=True)
     other.node.ctl("settings", "set", f"clients.server={server_setting(other.node)}", "probe.via=local", "probe.interval_s=1", "probe=yes")
-    wait_for(lambda: other.request(*other.encode("preview", {"operation": "cluster drill"})).status == 200, 60, "a drill is not safe", every=0.3)
+    wait_for(lambda: other.request(*other.encode("preview", {"operation": "cluster drill"})).status == 200, 60,
+             "a drill is not safe", every=0.3)
     for operation in ("cluster drill", "cluster drill cancel", "cluster drill status", "cluster drill clear"):
         other.call(operation)
     rows(other, "cluster drill list", "drills")
