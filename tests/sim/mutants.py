@@ -180,8 +180,14 @@ MUTANTS = {
     "kept-without-its-body": [("store/apply/op_expunge.c", """            kept_add(s, a, &from, &list->at[i]);
 """, """            kept_add(s, a, &from, &list->at[i]), i % 2 ? chore_release(s, list->at[i].email_id) : (void)0;
 """)],
-    "undeleted-and-still-kept": [("store/apply/op_undelete.c", """    kept_del(s, a, key_of(&k, a, which), r.size);
+    "undeleted-and-still-kept": [("store/apply/op_undelete.c", """    kept_del(s, a, key_of(&k, a, which), &r);
 """, """""")],
+    "purged-mail-restored": [("store/apply/op_undelete.c", "if (r.purge != (u->mark ? 0 : u->purge))", "if (u->purge && r.purge != (u->mark ? 0 : u->purge))"),
+                             ("store/apply/op_undelete.c", "if (u->mark || (r.purge && r.reason != KEPT_PURGED))", "if (u->mark || (u->purge && r.reason != KEPT_PURGED))")],
+    "purge-marked-before-finalize": [("store/apply/op_expunge.c", "s->st.format >= STORE_FORMAT_SAFE_DEFAULTS ? x->purge : 0", "x->purge")],
+    "discarded-mail-lost": [("store/apply/sieve_effects.c", "!to->own && !e->refused &&", "!to->own && !e->refused && e->n_sends == 0 &&")],
+    "hold-misses-forwarded-mail": [("store/apply/kept.c", "(!a->r.held && (r.reason >= KEPT_FORWARDED ||", "r.reason >= KEPT_FORWARDED || (!a->r.held && (")],
+    "discarded-mail-evicted-last": [("store/apply/kept.c", "discarded_evict(s, a, true, left);", "account_purge_kept(s, a, INT64_MAX, left);")],
     "released-once": [("store/apply/chore.c", """    record_u64_write(b, refs + 1);
 """, """    record_u64_write(b, refs ? refs : 1);
 """)],

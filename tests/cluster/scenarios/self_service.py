@@ -345,8 +345,11 @@ def senders(w, page):
 
 def deleted_mail(w, page):
     w.go("Deleted mail")
+    page.see("Discarded by a filter")
+    page.click("button", "Restore Buy now")
     page.see("There is no deleted mail to restore")
     before = w.mail()
+    check("Buy now" in before, "discarded mail is not restored")
     with w.imap() as client:
         for folder in ("INBOX", FOLDER):
             client.select(quoted(folder))

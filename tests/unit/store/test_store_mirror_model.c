@@ -333,7 +333,7 @@ static void reasons_and_marks_move(void **)
     struct picture after = picture_of(x.from);
     pictures_compare(buf_slice(&before.text), buf_slice(&after.text));
     const char *drawn = (const char *)buf_slice(&after.text).p;
-    assert_true(strstr(drawn, "reason 0 purge 77") && strstr(drawn, "reason 3 purge 0"));
+    assert_true(drawn && strstr(drawn, "reason 0 purge 77") && strstr(drawn, "reason 3 purge 0"));
     buf_close(&before.text);
     buf_close(&after.text);
     mx_close(&x);
