@@ -125,7 +125,8 @@ def refusals(firm):
     for verb in "start", "check":
         firm.do(verb, credentials=wrong, ok=False)
     firm.node.ctl("user", "quota", firm.users[3], "100", "--yes")
-    check("quota" in firm.do("check", "--exclude", "Archive", credentials=firm.provider.credentials(), ok=False)["error"], "the check passes")
+    said = firm.do("check", "--exclude", "Archive", credentials=firm.provider.credentials(), ok=False)
+    check("quota" in said["error"], f"a check that fails replaces the source: {said}")
     firm.node.ctl("user", "quota", firm.users[3], "1G", "--yes")
     firm.do("start")  # with the stored secret
     firm.provider.SECRET = Microsoft365.SECRET

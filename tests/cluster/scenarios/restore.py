@@ -136,7 +136,7 @@ def reused_address(node, folder, reused, aliased, removed):
         r = node.ctl("restore", folder, "--json", ok=False)
         said = json.loads(r.stdout)
         notes = " ".join(said["notes"])
-        check(r.returncode == 1 and said["skipped_users"] == 2 and reused in notes and aliased in notes, f"{run} restore of all users: {said}")
+        check(r.returncode == 1 and said["skipped_users"] == 2 and reused in notes and aliased in notes, f"{run} restore of all: {said}")
     expect(node, reused, {}, "restore of all users")
     expect(node, removed, {"INBOX": 1}, "restore of all users")
     shares = json.loads(node.ctl("share", "list", "--json").stdout)["shares"]

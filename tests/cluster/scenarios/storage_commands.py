@@ -244,7 +244,8 @@ def recovery_without_the_new_key(t):
     check(OLD_KEY in survivor.ctl("storage", "status").stdout, "storage status does not report the old key")
     quorum_lost_during_backup_set(t, survivor, leader)
     alone = survivor.ctl("storage", "key", "export", ok=False)
-    check(alone.returncode == 1 and alone.stdout == exported and "newer keys may be missing" in alone.stderr, f"an export without a quorum: {alone.stderr}")
+    check(alone.returncode == 1 and alone.stdout == exported and "newer keys may be missing" in alone.stderr,
+          f"an export without a quorum: {alone.stderr}")
     check(json.loads(survivor.ctl("storage", "key", "export", "--json", ok=False).stdout)["complete"] is False, "it is called complete")
     check("could not confirm" in survivor.ctl("storage", "status", "--json").stdout, "storage status without a quorum does not warn")
     survivor.stop()
