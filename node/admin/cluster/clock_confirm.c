@@ -53,9 +53,10 @@ ADMIN_OPERATION(clock_confirm, 56, confirmation_propose,
     .about = "When the nodes' clocks jump, or all nodes were off for more than a day, `mailctl status` reports it, and "
              "the cluster does not count the skipped time. If the clocks are wrong, correct them instead of running "
              "this command.\n\n"
-             "After the confirmation, whatever is due by the clocks happens at once and cannot be undone: leavers, "
-             "retained mail and old audit records are deleted, scheduled mail is sent, and expired mail in the queue "
-             "bounces if its next attempt fails. Without a jump, the command changes nothing.",
+             "After the confirmation, whatever is due by the clocks happens at once and cannot be undone: leavers are "
+             "removed, users who were removed earlier are erased, retained mail and old audit records are deleted, "
+             "scheduled mail is sent, and expired mail in the queue bounces if its next attempt fails. "
+             "Without a jump, the command changes nothing.",
     .manual = "runbooks/clock-jump.md",
     .examples = "mailctl cluster confirm-time --preview\n"
                 "mailctl cluster confirm-time\n",
