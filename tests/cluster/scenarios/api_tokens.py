@@ -264,6 +264,11 @@ def same_as_local(laptop):
         for style in [], ["--json"]:
             there, here = ((r.returncode, r.stdout, r.stderr) for r in (f(*style, *line.split()) for f in (laptop.remote, laptop.local)))
             check(there == here, f"{line} {style}: {str(there)[:600]} instead of {str(here)[:600]}")
+    laptop.local("user", "lock", BOB, "--only-sending")
+    for run in laptop.remote, laptop.local:
+        r = run("apply", "-", text=json.dumps({"user": BOB, "state": "active"}))
+        check(r.returncode == 1 and "1 withheld" in r.stderr, r)
+    laptop.local("user", "unlock", BOB)
     check(laptop.remote("sieve", "get", ANN).stdout == script, "the script has changed")
     check("token:laptop" in laptop.local("audit", "user", "quota", BOB).stdout, "the audit log does not name the token")
 

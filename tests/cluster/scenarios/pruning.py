@@ -2,7 +2,7 @@
 import json
 from typing import Any
 
-from support.cluster import PASSWORD, Node, check
+from support.cluster import PASSWORD, Node, check, wait_for
 from support.mailctl import ask
 
 ANN, BOB, GONE, DESK = (f"{name}@example.org" for name in ("ann", "bob", "gone", "desk"))
@@ -66,7 +66,11 @@ def run(t: Any) -> None:
         r = node.ctl("apply", "-", "--prune-users", "1", option, text=USERS, ok=False)
         check(r.returncode == 1 and "legal hold" in r.stdout, r)
     node.ctl("user", "release", GONE, "--yes")
-    others = [line for line in node.ctl("export").stdout.splitlines() if GONE not in line]
+    before = node.ctl("export").stdout
+    others = [line for line in before.splitlines() if GONE not in line]
     node.ctl("apply", "-", "--prune-users", "1", "--yes", text=USERS)
     left = node.ctl("export").stdout
     check(GONE not in left and set(others) <= set(left.splitlines()) and f'"share": "{DESK}"' in left, left)
+    node.ctl("user", "reinstate", GONE)
+    whole = {line for line in before.splitlines() if not line.startswith(f'{{"grant": "{GONE}"')}  # a role ends with the removal
+    wait_for(lambda: set(node.ctl("export").stdout.splitlines()) == whole, 20, lambda: node.ctl("export").stdout)
