@@ -14,8 +14,8 @@
 
 #define REMOVED_USER_PREFIX "removed-user/"
 #define REMOVED_USER_DOMAIN "@-"
-#define REMOVED_ROOM_ATTRIBUTE "room.before-removal"    /* the policy of a room that was closed for its removal */
-#define LEAVER_REINSTATED_ATTRIBUTE "leaver.reinstated" /* when a removed leaver came back, in seconds */
+#define REMOVED_ROOM_ATTRIBUTE "room.before-removal" /* the policy of a room that was closed for its removal */
+#define REINSTATED_ATTRIBUTE "reinstated"            /* when the user last came back, in seconds */
 
 struct removed_user {
     uint64_t id;

@@ -149,8 +149,7 @@ static void attributes_reinstate(struct store *s, const struct account *a, bool 
     (void)snprintf(now, sizeof now, "%" PRId64, s->st.time_ms / 1000);
     /* An OAuth token from before may be that of another owner of the address (node/identity/directory/address_tenure.h). */
     batch_attribute_set(s, owner, SLICE_LITERAL("renamed"), slice_str(now));
-    if (batch_attribute_get(s, owner, SLICE_LITERAL("leaver"), &value))
-        batch_attribute_set(s, owner, SLICE_LITERAL(LEAVER_REINSTATED_ATTRIBUTE), slice_str(now));
+    batch_attribute_set(s, owner, SLICE_LITERAL(REINSTATED_ATTRIBUTE), slice_str(now));
     if (has_new_address) /* the sync may have given the entry another account */
         batch_attribute_set(s, owner, SLICE_LITERAL("directory.id"), SLICE_LITERAL(""));
 }

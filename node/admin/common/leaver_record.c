@@ -155,7 +155,7 @@ static bool is_restored_late(struct store_view *v, const struct store_account *a
     (void)store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed);
     const struct clock_gaps gaps = clock_gaps_get(v);
     const int64_t restored_ms = a->created_ms + clock_gaps_credit_ms(&gaps, a->created_ms, INT64_MAX);
-    const int64_t reinstated_s = stored_number(attribute_value(v, owner_account(a->id), LEAVER_REINSTATED_ATTRIBUTE));
+    const int64_t reinstated_s = stored_number(attribute_value(v, owner_account(a->id), REINSTATED_ATTRIBUTE));
     return restored_ms >= delete_ms || (reinstated_s + 1) * 1000 > delete_ms ||
            (stored_number(renewed) + 1) * 1000 > delete_ms;
 }

@@ -15,6 +15,7 @@
 #include "store/attribute_value.h"
 #include "store/domain_limits.h"
 #include "store/clock_gap.h"
+#include "store/removed_users.h"
 
 /* ---- versions ---- */
 
@@ -73,8 +74,11 @@ uint64_t credential_version(struct store_view *v, const struct store_account *a,
 {
     if (!a)
         return renewal(v) | 1;
-    if (kind == CREDENTIAL_OAUTH_TOKEN)
-        return checksum64(provider_of(v, a)) + (uint64_t)credentials_revoked_ms(v, a->id);
+    if (kind == CREDENTIAL_OAUTH_TOKEN) {
+        uint64_t reinstated_s = 0;
+        (void)slice_u64(attribute_value(v, owner_account(a->id), REINSTATED_ATTRIBUTE), INT64_MAX, &reinstated_s);
+        return checksum64(provider_of(v, a)) + (uint64_t)credentials_revoked_ms(v, a->id) + reinstated_s;
+    }
     if (kind == CREDENTIAL_LOCAL_PASSWORD || kind == CREDENTIAL_DIRECTORY_PASSWORD)
         return account_password_version(v, a);
     return web_version(v, a);
