@@ -598,6 +598,20 @@ def rooms(c):
     c.button("Close")
     c.button(f"Remove {room}")
     c.submit("Remove room", "No rooms yet")
+    c.go("Users")
+    c.button("Removed users")
+    c.button(f"Reinstate {room}")
+    c.look("removed-users")
+    c.submit("Reinstate user", "Close")
+    c.button("Close")
+    check(c.ask_ctl("room", "list")["rooms"] == listed, "the room is not reinstated")
+    c.node.ctl("room", "remove", room, "--yes")
+    c.go("Users")
+    c.button("Removed users")
+    c.button(f"Erase {room}")
+    c.fill(f"Type {room} to confirm", room)
+    c.submit("Erase user", f"Erased {room}")
+    check(room not in c.node.ctl("user", "removed", "list").stdout, "the room is not erased")
 
 
 def auditor(c):
