@@ -3,9 +3,10 @@
 #include "base/mem.h"
 #include "base/utc.h"
 #include "node/admin/common/leaver_record.h"
-#include "node/admin/common/preview.h"
+#include "node/admin/preview/effects.h"
 #include "store/clock_gap.h"
 #include "store/queue.h"
+#include "store/removed_users.h"
 
 #include <stdio.h>
 
@@ -24,7 +25,7 @@ static void time_add(struct preview *p, const struct times *t)
 
 static void leaver_add(struct preview *p, const struct store_account *a, const void *arg)
 {
-    static const struct effect e = {"leaver-deleted", "Leavers are deleted with their mail", "user", "users"};
+    static const struct effect e = {"leaver-deleted", "Leavers are removed with their mail", "user", "users"};
     const struct times *t = arg;
     json_t *record = leaver_record_get(p->view, a->id);
     const int64_t delete_ms = record ? json_get_int(record, "delete_ms") : 0;
@@ -66,6 +67,7 @@ static void jump_count(struct preview *p)
     if (t->clocks_ms <= t->trusted_ms)
         return;
     preview_add(p, &aged, SLICE_LITERAL(""), 0, 0);
+    preview_erased_users(p, t->clocks_ms - store_removed_user_expiry(p->view, 0));
     preview_users(p, owner_cluster(), leaver_add, t);
     store_queue_item_each(p->view, 0, queued_add, p);
 }

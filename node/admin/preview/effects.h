@@ -23,6 +23,8 @@ void preview_meetings(struct preview *p, const struct store_account *a, const st
 
 /* days: a number, or STORE_KEEP_AS_ALL. held: the user is on legal hold afterwards. */
 void preview_retention(struct preview *p, const struct store_account *a, int days, bool held);
+/* The users who were removed at or before that time are erased. */
+void preview_erased_users(struct preview *p, int64_t until_ms);
 /* The setting deleted.days. */
 void preview_default_retention(struct preview *p, unsigned days);
 void preview_expiry_rule(struct preview *p, const struct attribute_edit *edit);

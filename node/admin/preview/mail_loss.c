@@ -95,10 +95,14 @@ static bool removed_count(void *arg, const struct removed_user *user)
     return preview_step(t->preview);
 }
 
+void preview_erased_users(struct preview *p, int64_t until_ms)
+{
+    store_removed_user_each(p->view, SLICE_LITERAL(""), removed_count, &(struct tally){p, until_ms, 0, 0});
+}
+
 void preview_default_retention(struct preview *p, unsigned days)
 {
-    store_removed_user_each(p->view, SLICE_LITERAL(""), removed_count,
-                            &(struct tally){p, days ? p->now_ms - days * DAY_MS : INT64_MAX, 0, 0});
+    preview_erased_users(p, days ? p->now_ms - days * DAY_MS : INT64_MAX);
     if (days < store_keep_days(p->view))
         preview_users(p, owner_cluster(), default_retention_visit, &(int){(int)days});
 }

@@ -23,7 +23,8 @@ class Scenario:
         t.cleanups.append(sink.end)
         self.cluster = t.cluster()
         self.nodes, self.node = self.cluster.nodes, self.cluster.nodes[0]
-        self.user, self.leaver = self.cluster.add_users(2)
+        self.user, self.leaver, self.removed = self.cluster.add_users(3)
+        self.node.ctl("user", "remove", self.removed, "--yes")
         self.clocks = clocks_give(t, self.cluster)
         self.node.ctl("settings", "set", "queue.hosts", f"later.example 127.0.0.1:{sink.port}")
         self.node.ctl("settings", "set", "queue.schedule", "1s")
@@ -73,6 +74,7 @@ class Scenario:
 
     def survivors(self):
         return {"leaver": self.node.ctl("user", "show", self.leaver, ok=False).returncode != 3,
+                "removed user": self.removed in self.node.ctl("user", "removed", "list").stdout,
                 "audit record": self.first_record in self.node.ctl("audit", "dump").stdout,
                 "retained mail": "INBOX" in self.node.ctl("undelete", "list", self.user).stdout,
                 "queued mail": bool(queue(self.node))}
@@ -125,6 +127,8 @@ class Scenario:
         self.wait_jump(5 * YEAR)
         self.check_unharmed()
         self.check_backup()
+        effects = {e["code"]: e for e in self.ask("cluster", "confirm-time", "--preview")["effects"]}
+        check(effects["user-erased"]["names"] == [self.removed], f"the preview: {effects}")
         self.set_clocks(0)
         self.wait_jump(0)
 
@@ -135,6 +139,7 @@ class Scenario:
         self.check_date(7 * DAY)
         effects = {e["code"]: e for e in self.ask("cluster", "confirm-time", "--preview")["effects"]}
         check(effects["leaver-deleted"]["names"] == [self.leaver] and effects["queue-expired"]["messages"] == 1, f"the preview: {effects}")
+        check("user-erased" not in effects, "the preview erases a user who is kept for another week")
 
     def confirm(self, ahead_s, jump_s):
         self.set_clocks(ahead_s)
