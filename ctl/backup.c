@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -77,9 +78,13 @@ static bool output_has_arrived(const struct options *o, mode_t mode)
 static enum ctl_exit keys_print(const struct options *o, const json_t *export)
 {
     struct err_detail e;
-    struct stat out;
+    struct stat out = {0};
+    if (fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode) && (out.st_mode & (S_IRWXG | S_IRWXO)) &&
+        fchmod(STDOUT_FILENO, out.st_mode & S_IRWXU) != 0)
+        (void)fputs("Warning: others can read the file, and mailctl cannot change its mode.\n", stderr);
+    (void)signal(SIGPIPE, SIG_IGN);
     ctl_data_print(o, export);
-    if (fstat(STDOUT_FILENO, &out) != 0 || !output_has_arrived(o, out.st_mode))
+    if (!output_has_arrived(o, out.st_mode))
         return ctl_fail(o, ERR_IO, "cannot write to standard output", "the keys are NOT saved; repeat the command");
     if (json_is_false(json_object_get(export, "complete")))
         return CTL_FAILED;

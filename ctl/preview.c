@@ -125,6 +125,10 @@ static bool warning_print(const struct options *o)
 
     if (rc == 0 && answer.kind == ADMIN_OK) {
         warns = preview_print_to(to, answer.data);
+        if (json_get_slice(answer.data, "refusal").n > 0) {
+            ctl_print_escaped(to, SLICE_LITERAL("This would be refused: "));
+            ctl_print_lines(to, json_get_slice(answer.data, "refusal"));
+        }
     } else {
         ctl_print_escaped(to, SLICE_LITERAL("Cannot tell what this command affects: "));
         ctl_print_lines(to, slice_str(rc                            ? why.text
@@ -162,8 +166,8 @@ void preview_print_whole(const json_t *preview)
 {
     struct buf out = {0};
 
-    if (!preview_write(preview, &out) && !json_is_false(json_object_get(preview, "ok_to_stop")) &&
-        !admin_is_incomplete(preview))
+    if (json_get_slice(preview, "refusal").n == 0 && !preview_write(preview, &out) &&
+        !json_is_false(json_object_get(preview, "ok_to_stop")) && !admin_is_incomplete(preview))
         buf_append_str(&out, "This would destroy no mail and lock out no user.\n");
     show_notes(preview, &out);
     ctl_print_escaped(stdout, buf_slice(&out));

@@ -10,6 +10,7 @@
 #include "ctl/export/file_names.h"
 #include "ctl/export/format.h"
 #include "ctl/show.h"
+#include "protocol/admin/result.h"
 #include "protocol/admin/text.h"
 #include "protocol/interchange/writer.h"
 
@@ -377,6 +378,11 @@ static void notes_add(const struct user_export *x, json_t *data, uint64_t escape
         admin_note(data,
                    json_sprintf("%s/legal-hold has what the legal hold retains. Leave it out of a copy for the user.",
                                 x->archive.shown));
+    else if (faccessat(x->archive.dir, "legal-hold", F_OK, 0) == 0)
+        admin_incomplete(data,
+                         json_sprintf("%s/legal-hold remains from a legal hold that has ended. Move it away before "
+                                      "you give this copy to the user.",
+                                      x->archive.shown));
     if (x->is_changing)
         json_array_append_new(json_object_get(data, "notes"),
                               json_string("Mail keeps arriving in this account: run the command again to add it."));

@@ -151,9 +151,9 @@ ADMIN_OPERATION(storage_key_export, 1380, key_export_begin,
              "The keys count as saved once mailctl has written them to a file, or a pipe's reader has taken them. After an export to "
              "a terminal or through the HTTP API, save them and run `mailctl storage key confirm`.\n\n"
              "If the cluster has no key yet, one is created. A spare, or a node without a quorum, prints the keys that it "
-             "has, and exits with 1, because newer ones may be missing. Replace an earlier export only after exit status 0.",
+             "has, and exits with 1, because newer ones may be missing. Replace an earlier export only after exit status 0. A file on standard output is made readable only by its owner.",
     .manual = "guide/object-storage.md",
-    .examples = "mailctl storage key export > storage.key\n",
+    .examples = "mailctl storage key export > storage.key.new && mv storage.key.new storage.key\n",
     .done = "",
     .route = {"POST", "/storage/keys/export", "{keys:int, key, text, complete:bool, saved:bool}"},
     .access = {.flags = RULE_SENSITIVE})

@@ -49,6 +49,8 @@ def unsaved_exports(node):
     for target in ">/dev/full", ">/dev/null", ">&-", "| sleep 1", "--json >/dev/null":
         r = subprocess.run(["bash", "-o", "pipefail", "-c", f"{export} {target}"], capture_output=True, text=True)
         check(r.returncode == 1 and "saved" in r.stderr, f"export {target}: {r}")
+    r = subprocess.run(["bash", "-o", "pipefail", "-c", f"(sleep 0.2; {export}) | true"], capture_output=True, text=True)
+    check(r.returncode == 1 and "NOT saved" in r.stderr, f"export to a closed pipe: {r}")
     r = subprocess.run(["script", "-qec", export, "/dev/null"], stdin=subprocess.DEVNULL, capture_output=True, text=True)
     check(r.returncode == 1 and "merlion-key-" in r.stdout and "storage key confirm" in r.stdout, f"export to a terminal: {r}")
     api = Api.with_token(node, "--role", "administrator")

@@ -105,6 +105,9 @@ def held(node, api, user):
     own = Api(node)
     own.login(user, PASSWORD)
     check("not below yours" in str(own.refused("user download", address=user)), "the user's own download reveals the hold")
+    node.ctl("user", "release", user, "--yes")
+    r = node.ctl("user", "export", user, directory, "--format", "mbox", ok=False)
+    check(r.returncode == 1 and "legal-hold remains" in r.stderr, f"an export after the hold's release: {r}")
 
 
 @contextlib.contextmanager

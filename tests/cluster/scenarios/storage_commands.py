@@ -267,6 +267,10 @@ def incomplete_exports(t):
         with open("/dev/full", "w") as full:
             r = subprocess.run(words, stdout=full, stderr=subprocess.PIPE, text=True)
         check(r.returncode == 1 and "cannot write to standard output" in r.stderr, f"to a full disk: {r}")
+    with open(os.path.join(cluster.dir, "readable.key"), "w") as f:
+        os.fchmod(f.fileno(), 0o644)
+        subprocess.run(export, stdout=f, check=True)
+        check(os.fstat(f.fileno()).st_mode & 0o777 == 0o600, "others can read the exported keys")
     reader, writer = os.pipe()
     os.close(reader)
     for words, code in ([*export[:3], "user", "list", "--json"], 0), (export, 1):
