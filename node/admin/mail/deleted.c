@@ -204,6 +204,7 @@ static bool look_at(void *arg, const struct store_kept *k)
     } else if (d->dry_run) {
         d->wanted_bytes += k->size;
         row_count(row_of(d, k->mailbox), k->size);
+        d->matched++;
     } else {
         struct found *f = &d->found[d->n++];
         *f = (struct found){MERLION__KEPT__INIT, k->mailbox_id, row_of(d, k->mailbox), k->size};
@@ -232,6 +233,7 @@ static void look(struct compute_job *job)
     if (d->status == 0 && !d->left)
         store_kept_each(l.v, &a, &d->after, d->is_list, look_at, &l);
     d->exceeds_quota = d->wanted_bytes && a.quota_bytes && a.used_bytes + d->wanted_bytes > a.quota_bytes;
+    d->exceeds_quota |= d->wanted_bytes && a.quota_messages && a.messages + d->matched > a.quota_messages;
     store_view_close(&l.v);
     job->more = !d->at_end && d->n == 0;
 }
@@ -271,6 +273,8 @@ static void finish(struct deleted *d)
     if (d->full)
         admin_incomplete(admin_result(d->call), json_string("Some messages were not restored because their mailbox is "
                                                             "full. Restore them into another one with --to."));
+    if (d->message && d->purged_left && !d->is_list && json_array_size(d->rows) == 0)
+        admin_incomplete(admin_result(d->call), json_string("The message was purged. See mailctl mail purge list."));
     if (d->discarded_left && !d->is_list)
         json_array_append_new(
             notes, json_sprintf("Discarded messages that were left out: %llu. To restore them, add --discarded.",
@@ -302,7 +306,9 @@ static const char *hint_of(const struct deleted *d, int status)
 
 static void end(struct deleted *d, int status, const char *why)
 {
-    if (status == 0)
+    if (status == 0 && d->message && !d->is_list && json_object_size(d->by_name) + d->present + d->purged_left == 0)
+        admin_fail(d->call, ERR_NOTFOUND, "see: mailctl undelete list", "no such deleted message: %s", d->message);
+    else if (status == 0)
         finish(d);
     else if (d->came)
         admin_fail(d->call, status, hint_of(d, status), "%s; %llu messages were restored before the error", why,

@@ -20,7 +20,7 @@ struct walk {
     struct store_view *view;
     uint64_t account, limit;
     int64_t since_ms, until_ms;
-    bool is_list, is_paused;
+    bool is_list, is_paused, has_selected;
     int status;
     struct dav_kept after;   /* the last entry that is done */
     struct dav_kept removed; /* the last collection that was passed */
@@ -158,6 +158,7 @@ static bool entry_visit(void *arg, const struct dav_kept *k)
         buf_clear(&w->properties);
         buf_append_slice(&w->properties, k->properties);
     }
+    w->has_selected |= is_selected(w, k);
     if (w->is_list && is_selected(w, k))
         entry_list(w, k);
     bool is_done = w->is_list || !is_selected(w, k) || entry_restore(w, k);
@@ -286,7 +287,10 @@ static void walk_run(struct admin_call *c, bool is_list)
     bool is_well = true;
     for (w.is_paused = deleted_selects_items(c); is_well && w.is_paused;)
         is_well = step_run(&w);
-    if (is_well)
+    if (is_well && !is_list && !w.has_selected && admin_arg_given(&c->request, "uid"))
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl undelete list; a purged event returns only when its purge is undone",
+                   "no deleted event, task or contact with that UID can be restored");
+    else if (is_well)
         result_send(&w);
     arena_close(&w.arena);
     buf_close(&w.properties);

@@ -88,7 +88,7 @@ def only_the_undo_restores(o):
     same((listed(own), listed(other)), ([(done["purge"], "--subject 'bonus'", 2, 3)], []), "the lists of purges")
     for user in ANN, BOB, CAT:
         o.ctl("undelete", user, "--since", "1h")
-        o.ctl("undelete", user, "--uid", "bonus")
+        fails(o, "its purge is undone", "undelete", user, "--uid", "bonus")
     o.ctl("undelete", "matching", "--deleted-since", "1h", "--subject", "bonus")
     o.ctl("restore", backup, "--user", BOB)
     same(other.call("undelete matching", purge=done["purge"])["restored"], 0, "an undo by another customer")
