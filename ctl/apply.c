@@ -306,6 +306,10 @@ static enum ctl_exit run(struct talk *t)
         return t->code;
     if (t->passwords_failed)
         return ctl_fail(t->o, ERR_IO, "cannot write the new passwords to the file", "Copy them from above.");
+    json_t *notes = json_object_get(t->answer.data, "notes");
+    json_array_extend(t->notes, notes);
+    for (size_t i = 0; !t->o->json && i < json_array_size(notes); i++)
+        puts(json_string_value(json_array_get(notes, i)));
     return number(t, "wrong")
                ? wrong(t, ERR_CONFLICT, "rejected because of a limit or of concurrent changes: run the command again")
                : answer_show(t, "made", number(t, "made"));

@@ -4,6 +4,7 @@
 #include "node/admin/common/preview.h"
 #include "node/admin/accounts/references.h"
 #include "node/admin/preview/effects.h"
+#include "node/identity/sharing/room.h"
 #include "store/dav.h"
 #include "store/hidden.h"
 #include "store/removal.h"
@@ -19,6 +20,7 @@ static const struct effect items_deleted = {
 static const struct effect meetings = {"meetings-orphaned",
                                        "Guests keep the user's future meetings, which nobody can then change or cancel",
                                        "meeting", "meetings"};
+static const struct effect bookings = {"bookings-declined", "Future bookings are declined", "booking", "bookings"};
 static const struct effect scheduled = {"scheduled-mail-canceled", "Scheduled mail is not sent", "user", "users"};
 static const struct effect postmaster = {
     "postmaster-emptied", "Postmaster's mail goes to the setting postmaster, or else to an administrator", "alias",
@@ -96,7 +98,8 @@ static void live_user_count(struct preview *p, bool is_final)
     if (item_bytes) {
         if (is_final)
             preview_add(p, &items_deleted, a.address, 0, item_bytes);
-        preview_meetings(p, &a, &meetings, &meetings);
+        const struct effect *e = room_get(p->view, a.id, NULL) ? &bookings : &meetings;
+        preview_meetings(p, &a, e, e);
     }
     char name[DELAYED_DESTINATION_SIZE];
     struct store_queue_destination d;

@@ -3,10 +3,12 @@
 
 #include "base/domain_part.h"
 #include "base/json.h"
+#include "node/admin/accounts/rooms.h"
 #include "node/admin/accounts/user_references.h"
 #include "node/admin/common/commands.h"
 #include "node/admin/common/leaver_record.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/mail/purge_list.h"
 #include "node/admin/steps.h"
 #include "node/identity/access/access.h"
 #include "protocol/admin/result.h"
@@ -100,6 +102,25 @@ json_t *removed_users_find(struct store_view *v, const struct principal *p, cons
     return rows;
 }
 
+json_t *removed_user_note(struct store_view *v, const struct principal *p, struct slice address)
+{
+    static const struct principal administrator = {.role = ROLE_ADMINISTRATOR};
+    struct search s = {.rows = {.view = v, .principal = p ? p : &administrator, .domain = domain_part(address)},
+                       .address = address};
+    json_t *rows = search_run(&s);
+    json_t *note = nullptr;
+    for (size_t i = json_array_size(rows); i > 0 && !note; i--) {
+        const json_t *row = json_array_get(rows, i - 1);
+        if (json_get_int(row, "messages") > 0)
+            note =
+                json_sprintf("A removed account had this address, and its mail does not pass to the new user. To get "
+                             "it back while the address is free: mailctl user reinstate %s --id %lld",
+                             json_get_text(row, "address"), json_get_int(row, "id"));
+    }
+    json_decref(rows);
+    return note;
+}
+
 static json_t *candidates_scan(const struct admin_call *c)
 {
     struct store_view *v = nullptr;
@@ -121,6 +142,9 @@ json_t *removed_user_choose(struct admin_call *c, bool may_be_live)
     else if (n == 0 && has_live)
         admin_fail(c, ERR_CONFLICT, "see: mailctl user unlock", "%s is not a leaver, and was not removed",
                    arg(c, "address"));
+    else if (n == 0 && admin_arg_given(&c->request, "id"))
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl user removed list, mailctl user show",
+                   "no account with that ID has or had the address %s", arg(c, "address"));
     else if (n == 0)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl user removed list; an erased user returns only from a backup",
                    "no such user: %s", arg(c, "address"));
@@ -141,8 +165,9 @@ void removed_user_report(struct admin_call *c)
                         admin_time_or_null(is_kept ? store_removed_user_expiry(v, admin_now_ms(c)) : 0));
     if (is_kept)
         admin_note(result,
-                   json_sprintf("The account is kept for deleted.days (%u). To undo this: mailctl user reinstate %s",
-                                store_keep_days(v), arg(c, "address")));
+                   json_sprintf("The account is kept for deleted.days (%u). To undo this: mailctl user reinstate %s "
+                                "--id %lld",
+                                store_keep_days(v), arg(c, "address"), json_get_int(result, "id")));
 }
 
 /* ---- user reinstate ---- */
@@ -185,7 +210,8 @@ void removed_user_reinstate(struct admin_call *c)
     const bool is_truncated = references_are_truncated(v, op.account);
     const bool is_leaver =
         store_attribute_get(v, owner_account(op.account), SLICE_LITERAL(LEAVER_ATTRIBUTE), &leaver) == 0;
-    if (!admin_commit(c, &command, has_as ? "as" : "address", "to give the user another address, add --as ADDRESS"))
+    if (!admin_commit(c, &command, has_as ? "as" : "address",
+                      has_as ? "check the address after --as" : "to give the user another address, add --as ADDRESS"))
         return;
     json_t *result = admin_result(c);
     json_object_del(result, "as");
@@ -202,6 +228,9 @@ void removed_user_reinstate(struct admin_call *c)
         admin_incomplete(result,
                          json_string("The user was in too many lists and other places to record them all. Check "
                                      "mailctl user references, and add those that are missing."));
+    if ((v = admin_view_if_possible(c)))
+        purges_missed_report(c, v, json_get_int(user, "removed_ms"));
+    room_bookings_restore(c, op.account, op.address);
     if (sweep_wait(c))
         user_references_peers_wait(c);
     else

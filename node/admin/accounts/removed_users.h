@@ -7,6 +7,9 @@
 /* The accounts that the arguments "address" and "id" can mean, as new rows of `user removed list`. The last row may be the address's
  * present user, and then has "live". Reads all removed users, so not on the main loop. */
 json_t *removed_users_find(struct store_view *v, const struct principal *p, const struct admin_request *request);
+/* A new sentence for the next owner of a canonical address: that a removed account with mail had it. NULL: none did. Reads all removed
+ * users. p: NULL stands for an administrator. */
+json_t *removed_user_note(struct store_view *v, const struct principal *p, struct slice address);
 
 /* ---- main loop ---- */
 

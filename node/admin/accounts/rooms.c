@@ -1,6 +1,7 @@
 /* mailctl room: shared mailboxes that answer invitations by themselves. Main loop. */
 #include "node/admin/accounts/rooms.h"
 
+#include "base/json.h"
 #include "node/admin/accounts/removed_users.h"
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
@@ -12,10 +13,14 @@
 #include "node/core/runtime/frame.h"
 #include "node/groupware/scheduling/leavers.h"
 #include "protocol/admin/display_name.h"
+#include "protocol/admin/result.h"
 #include "store/removed_users.h"
 #include "store/safe_defaults.h"
 #include "store/user_addresses.h"
 
+#include <time.h>
+
+#define VACATED_ATTRIBUTE "room.vacated" /* when its latest removal began, as an argument of --since */
 #define POLICY_RULE "booking (auto, manual or closed), and capacity and max_minutes (0 to 1000000)"
 
 enum { MAIL_WAIT_MS = 200, MAIL_WAITS_MAX = 100 };
@@ -139,13 +144,14 @@ ADMIN_COROUTINE(room_set)
 }
 
 /* The room's mail must have left, too, before its account goes. */
-static int bookings_decline(struct admin_call *c, uint64_t room)
+static int bookings_decline(struct admin_call *c, uint64_t room, unsigned *declined)
 {
     for (unsigned waits = 0;; waits++) {
         struct leaver_meetings m = {.services = c->host->services, .account = room, .is_room = true};
         int rc = 0;
         while (rc == 0 && !m.is_complete)
             rc = frame_work(c->frame, m.services->behind, 1, leaver_meetings_step, &m);
+        *declined += m.canceled;
         if (rc || m.error != ERR_BUSY || waits == MAIL_WAITS_MAX || admin_sleep(c, MAIL_WAIT_MS) != 0)
             return rc ? rc : m.error;
     }
@@ -163,19 +169,47 @@ bool room_vacate(struct admin_call *c, const char *name)
         return v != NULL; /* it is no room, or its removal will be refused */
     struct slice policy;
     Merlion__Command save;
-    if (store_attribute_get(v, owner_account(a.id), SLICE_LITERAL(REMOVED_ROOM_ATTRIBUTE), &policy) != 0)
+    unsigned declined = 0;
+    Merlion__AttributesSet *set = attributes_command(admin_arena(c), &save);
+    if (store_attribute_get(v, owner_account(a.id), SLICE_LITERAL(REMOVED_ROOM_ATTRIBUTE), &policy) != 0) {
+        char now[32];
+        (void)strftime(now, sizeof now, "%FT%TZ", gmtime_r(&(time_t){admin_now_ms(c) / 1000 - 1}, &(struct tm){}));
+        attributes_command_add(admin_arena(c), set, owner_account(a.id), SLICE_LITERAL(VACATED_ATTRIBUTE),
+                               arena_copy(admin_arena(c), slice_str(now)));
         policy = policy_get(v, a.id);
-    attributes_command_add(admin_arena(c), attributes_command(admin_arena(c), &save), owner_account(a.id),
-                           SLICE_LITERAL(REMOVED_ROOM_ATTRIBUTE), policy);
+    }
+    attributes_command_add(admin_arena(c), set, owner_account(a.id), SLICE_LITERAL(REMOVED_ROOM_ATTRIBUTE), policy);
     json_t *args = json_pack("{s:o, s:s}", "address", admin_text(address), "booking", "closed");
     int rc = admin_invoke(c, &c->principal, "room set", args, &closed, &(struct err_detail){0});
     if (rc == 0 && admin_format(c) >= STORE_FORMAT_SAFE_DEFAULTS)
         rc = admin_try(c, &save, &(struct admin_outcome){0});
-    rc = rc ? rc : bookings_decline(c, a.id);
+    rc = rc ? rc : bookings_decline(c, a.id, &declined);
+    if (declined)
+        admin_note(admin_result(c), json_sprintf("Future bookings that were declined: %u.", declined));
     if (rc)
         admin_fail(c, rc, "run the command again", "the room %s stays, because not all organizers have been told: %s",
                    name, err_text(rc));
     return rc == 0;
+}
+
+void room_bookings_restore(struct admin_call *c, uint64_t account, const char *address)
+{
+    struct slice stored;
+    json_t *done = NULL;
+    struct store_view *v = admin_view_if_possible(c);
+    if (!v || store_attribute_get(v, owner_account(account), SLICE_LITERAL(VACATED_ATTRIBUTE), &stored) != 0 ||
+        !room_get(v, account, NULL))
+        return;
+    const char *since = arena_str(admin_arena(c), stored);
+    json_t *args = json_pack("{s:s, s:s, s:s}", "user", address, "only", "calendars", "since", since);
+    if (admin_invoke(c, &c->principal, "undelete", args, &done, &(struct err_detail){0}) != 0 ||
+        json_get_int(done, "booking_conflicts"))
+        admin_incomplete(admin_result(c), json_sprintf("Some of the room's bookings were not restored. Run: mailctl "
+                                                       "undelete %s --only calendars --since %s",
+                                                       address, since));
+    else
+        admin_note(admin_result(c),
+                   json_sprintf("Bookings that were restored: %lld.", json_get_int(done, "item_count")));
 }
 
 ADMIN_COROUTINE(room_remove)
@@ -292,12 +326,13 @@ ADMIN_OPERATION(room_remove, 955, room_remove,
     .preview = PREVIEW(user_removal),
     .summary = "Remove a room with its bookings",
     .about = "The room first declines its future bookings, so their organizers are told. It is then kept for "
-             "`deleted.days`, and `mailctl user reinstate` brings it back, without those bookings. "
+             "`deleted.days`, and `mailctl user reinstate` brings it back with those bookings. "
              "To keep the bookings and take no new ones, use `mailctl room set --booking closed`.",
     .manual = "guide/calendars.md",
     .examples = "mailctl room remove orchid@example.org\n",
     .args = {ROOM_ARG},
-    .destroys = "the room's future bookings",
+    .destroys = "the room with its bookings and mail",
+    .undo = "user reinstate",
     .confirm = "Remove %s with its bookings and mail?",
     .done = "Removed room %s.\n",
     .route = {"DELETE", "/rooms/{address}", "{" USER_FIELDS ", kept_until_ms:int|null}"},

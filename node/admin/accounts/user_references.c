@@ -55,7 +55,7 @@ static json_t *meetings_scan(const struct admin_call *c)
         return NULL;
     int rc = store_account_find(v, admin_lower(arg(c, "address"), address), &a);
     store_view_close(&v);
-    return rc ? NULL : leaver_meetings_list(c->host->services, a.id);
+    return rc ? NULL : leaver_meetings_list(c->host->services, a.id, false);
 }
 
 json_t *user_meetings_find(struct admin_call *c)

@@ -1,6 +1,7 @@
 /* The mailctl user commands that add and change a user. Main loop. */
 #include "base/arena_take.h"
 #include "base/hash.h"
+#include "node/admin/accounts/removed_users.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
 #include "node/admin/cluster/settings.h"
@@ -116,6 +117,11 @@ static void inherited_find(struct admin_call *c, json_t *data)
                         referrers_notes(found, "already points to this address: the new user receives its mail"));
     json_object_set_new(data, "inherits", found);
     referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), data);
+    char address[ADMIN_ADDRESS_MAX];
+    struct store_view *v = admin_view_if_possible(c);
+    json_t *note = v ? removed_user_note(v, &c->principal, admin_lower(arg(c, "address"), address)) : NULL;
+    if (note)
+        admin_note(data, note);
 }
 
 /* False: the call has failed. */

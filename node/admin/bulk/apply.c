@@ -258,6 +258,9 @@ static void run_done(struct admin_call *c, struct apply *a, int stopped)
     json_t *data = json_pack("{s:I, s:I, s:I}", "made", (json_int_t)a->made, "changes", (json_int_t)changes, "wrong",
                              (json_int_t)a->error_n);
     omissions_add(a, data);
+    if (a->changes[APPLY_USER_REMOVE].n > 0)
+        admin_note(data, json_string("To undo a removal while mailctl user removed list shows the user: mailctl user "
+                                     "reinstate ADDRESS"));
     a->planned = false;
     keep(c, a);
     admin_ok(c, data);

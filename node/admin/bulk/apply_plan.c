@@ -1,6 +1,7 @@
 /* What a declaration changes: each item against the state, and against the others, as what it leads to may be new as well. */
 #include "base/split.h"
 #include "node/identity/access/access.h"
+#include "node/admin/accounts/removed_users.h"
 #include "node/admin/accounts/rooms.h"
 #include "node/admin/bulk/apply_attributes.h"
 #include "node/admin/bulk/apply_record.h"
@@ -19,6 +20,7 @@
 #include "node/core/runtime/address.h"
 #include "node/core/settings/settings.h"
 #include "protocol/admin/size.h"
+#include "store/revocations.h"
 #include "store/address.h"
 #include "store/address_places.h"
 #include "store/domain_place.h"
@@ -232,6 +234,8 @@ static const char *kept_text(int days, bool held, char out[48])
 static void dormant_show(struct planning *p, const struct apply_item *i)
 {
     json_t *notes = referrers_dormant_notes(p->v, p->a->importer, i->name);
+    if (store_revocations(p->v, slice_str(i->name)).password) /* only a removed user's address is worth the search */
+        json_array_append_new(notes, removed_user_note(p->v, p->a->importer, slice_str(i->name)));
     for (size_t n = 0; n < json_array_size(notes); n++)
         buf_printf(&p->a->shown, "  %s\n", json_string_value(json_array_get(notes, n)));
     json_decref(notes);

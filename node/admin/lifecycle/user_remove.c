@@ -40,8 +40,8 @@ static json_t *note_of(const json_t *reference)
 static void report(struct admin_call *c, json_t *found)
 {
     json_t *result = admin_result(c);
-    json_object_update_new(result, json_pack("{s:[], s:o}", "notes", "references",
-                                             json_is_array(found) ? json_incref(found) : json_array()));
+    json_object_update_missing_new(result, json_pack("{s:[], s:o}", "notes", "references",
+                                                     json_is_array(found) ? json_incref(found) : json_array()));
     if (admin_format(c) < STORE_FORMAT_REMOVAL)
         admin_orphans_find(c, result);
     user_orphaned_tokens_report(c, result);

@@ -62,6 +62,7 @@ struct purge {
     uint64_t id;     /* of this purge, or the one that is undone; 0: it has no marks */
     json_t *record;  /* in the list of purges (purge_list.h); NULL: none yet, or it needs no further change */
     bool was_listed; /* at the end */
+    bool may_remain; /* after an undo, in the accounts of removed users */
     struct proposal recording;
     uint64_t longest_account; /* of the hits, the one that retains them longest */
     int longest_days;
@@ -306,7 +307,10 @@ static void record_end(struct purge *p)
                                                     "account", (json_int_t)p->longest_account));
         record_propose(p, p->longest_days || p->already_deleted ? p->record : NULL);
     } else if (is_wholly_undone(p)) {
-        record_propose(p, NULL);
+        p->may_remain =
+            p->changed != json_get_u64(p->record, "messages") && purge_may_have_removed_users(p->call, p->record);
+        if (!p->may_remain)
+            record_propose(p, NULL);
     }
     json_decref(p->record);
     p->record = NULL;
@@ -479,6 +483,9 @@ static void succeed(const struct purge *p)
                              (json_int_t)p->bytes, "mailboxes", (json_int_t)p->mailboxes, "users", (json_int_t)p->users,
                              outcomes[p->kind], (json_int_t)p->changed, "dry_run", p->dry_run, "notes", notes);
     mail_scan_gaps_report(&p->scan, data);
+    if (p->may_remain)
+        admin_note(data, json_string("The purge stays listed, because users who were removed since may have its mail. "
+                                     "After mailctl user reinstate, undo it again."));
     if (p->scan.arrived)
         json_array_append_new(notes, json_string("Mail that was deleted before its domain moved here was skipped. If "
                                                  "the purge included such a domain, name it with --domain."));

@@ -6,6 +6,7 @@
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "store/attributes.h"
+#include "store/removed_users.h"
 
 #define PURGE_ATTRIBUTE "purge/" /* followed by the complement of the id, so that the newest comes first */
 constexpr int64_t DAY_MS = 24LL * 3600 * 1000;
@@ -52,6 +53,7 @@ struct walk {
     struct store_view *view;
     Merlion__AttributesSet *set;
     unsigned kept;
+    int64_t since_ms;
 };
 
 /* Retention periods can change after the purge, so this errs toward keeping the record. */
@@ -97,6 +99,44 @@ static bool is_visible(const struct walk *w, json_t *record)
         is_reached &= access_reached_at(w->view, &w->call->principal, slice_str(json_object_iter_key(i)),
                                         json_get_int(record, "time_ms"));
     return is_reached || !access_is_confined(&w->call->principal);
+}
+
+static bool removed_user_check(void *arg, const struct removed_user *user)
+{
+    struct walk *w = arg;
+    struct store_account a;
+    w->kept =
+        user->removed_ms >= w->since_ms && store_account_get_stored(w->view, user->id, &a) == 0 && a.kept_messages;
+    return !w->kept;
+}
+
+bool purge_may_have_removed_users(const struct admin_call *c, const json_t *record)
+{
+    struct walk w = {.since_ms = json_get_int(record, "time_ms")};
+    if (store_view_open(c->host->services->store, &w.view) != 0)
+        return true;
+    store_removed_user_each(w.view, SLICE_LITERAL(""), removed_user_check, &w);
+    store_view_close(&w.view);
+    return w.kept;
+}
+
+static bool missed_add(void *arg, struct slice, struct slice stored)
+{
+    struct walk *w = arg;
+    json_t *record = json_loadb((const char *)stored.p, stored.n, 0, nullptr);
+    const bool is_missed = json_get_int(record, "time_ms") >= w->since_ms;
+    if (is_missed && is_visible(w, record))
+        admin_note(admin_result(w->call),
+                   json_sprintf("A purge ran while the user was removed. To repeat it: mailctl mail purge %s",
+                                json_get_text(record, "criteria")));
+    json_decref(record);
+    return is_missed && ++w->kept < PAGE_ROWS;
+}
+
+void purges_missed_report(struct admin_call *c, struct store_view *v, int64_t since_ms)
+{
+    store_attribute_each(v, owner_cluster(), SLICE_LITERAL(PURGE_ATTRIBUTE), SLICE_LITERAL(""), missed_add,
+                         &(struct walk){.call = c, .view = v, .since_ms = since_ms});
 }
 
 static bool row_add(void *arg, struct slice name, struct slice stored)

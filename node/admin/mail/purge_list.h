@@ -14,5 +14,9 @@ json_t *purge_record_new(const struct admin_call *c, struct slice criteria);
 json_t *purge_record_get(struct store_view *v, uint64_t id);
 /* Makes a command, in the call's arena, that stores the record, or removes it if it is nullptr. It also removes some expired records. */
 void purge_record_command(struct admin_call *c, uint64_t id, const json_t *record, admin_command *command_r);
+/* Whether a user who was removed after the purge has retained mail, which an undo does not reach. */
+[[nodiscard]] bool purge_may_have_removed_users(const struct admin_call *c, const json_t *record);
+/* Adds a note to the call's result for each of the latest purges after that time, with the command that repeats it. */
+void purges_missed_report(struct admin_call *c, struct store_view *v, int64_t since_ms);
 
 #endif

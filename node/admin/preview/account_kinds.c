@@ -3,6 +3,7 @@
 #include "base/utc.h"
 #include "node/admin/common/leaver_record.h"
 #include "node/admin/preview/effects.h"
+#include "node/identity/sharing/room.h"
 #include "node/groupware/scheduling/leavers.h"
 
 static const struct effect deleted = {"deletion-scheduled", "Mail is deleted at the chosen time", "user", "users"};
@@ -24,7 +25,7 @@ void preview_meetings(struct preview *p, const struct store_account *a, const st
                       const struct effect *private)
 {
     char when[UTC_TEXT_SIZE];
-    json_t *found = leaver_meetings_list(p->services, a->id);
+    json_t *found = leaver_meetings_list(p->services, a->id, room_get(p->view, a->id, NULL));
     if (!found)
         p->rows = PREVIEW_ROWS_MAX + 1; /* the preview is incomplete */
     for (size_t i = 0; i < json_array_size(found); i++) {

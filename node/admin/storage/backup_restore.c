@@ -12,7 +12,7 @@ enum { SKIPPED_LISTED_MAX = 200 }; /* keeps the answer below ADMIN_LINE_MAX */
 
 struct skipped {
     json_t *notes;
-    json_int_t n, removed, over_quota, conflicts, withheld;
+    json_int_t n, removed, kept, over_quota, conflicts, withheld;
 };
 
 static void skipped_add(void *context, struct slice address)
@@ -30,6 +30,15 @@ static void removed_add(void *context, struct slice address)
     struct skipped *s = context;
     if (s->removed++ < SKIPPED_LISTED_MAX)
         json_array_append_new(s->notes, json_sprintf("Skipped %.*s: no such user here. --user re-creates the user.",
+                                                     (int)address.n, (const char *)address.p));
+}
+
+static void kept_add(void *context, struct slice address)
+{
+    struct skipped *s = context;
+    s->kept++;
+    if (s->removed++ < SKIPPED_LISTED_MAX)
+        json_array_append_new(s->notes, json_sprintf("Skipped %.*s: the user is kept as a removed user.",
                                                      (int)address.n, (const char *)address.p));
 }
 
@@ -62,6 +71,8 @@ static void withheld_add(void *context, struct slice address, const char *what, 
 static const char quota_hint[] = "Raise the quota or limit of the user or the domain, and run the restore again.";
 static const char unfinished_hint[] = "A re-created user cannot be used until their restore is complete. Run it again, "
                                       "or discard the user with mailctl user remove.";
+static const char kept_hint[] = "Bring the user back with mailctl user reinstate. To create a second account from the "
+                                "backup instead, restore with --user ADDRESS --into-new-account.";
 static const char reused_hint[] = "If the user was removed and added again, and is the same person, restore with "
                                   "--user ADDRESS --into-new-account. An alias must be removed first.";
 
@@ -85,6 +96,8 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
         f->hint = quota_hint;
     if (s->n)
         admin_incomplete(f->answer, json_pack("s+", "Some users were skipped. ", reused_hint));
+    if (s->kept)
+        admin_incomplete(f->answer, json_pack("s+", "Removed users were skipped. ", kept_hint));
     if (r->loaded.lists_left)
         flow_note(f, json_sprintf("The user has not been put back on their lists (%u): %s. See: mailctl alias add",
                                   r->loaded.lists_left, r->loaded.list_names));
@@ -113,7 +126,7 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
         !r->loaded.items && !r->account_made && !skipped)
         flow_note(f, json_string("The newest restore point has no such mail. Select an earlier one with --point."));
     if (f->status == ERR_CONFLICT)
-        f->hint = reused_hint;
+        f->hint = r->is_kept ? kept_hint : reused_hint;
     if (f->status == ERR_UNAVAILABLE && r->refers_to_cold)
         f->hint = "this restore point also needs the bucket for cold mail; see: mailctl storage test";
 }
@@ -171,6 +184,7 @@ static void restore_run(struct flow *f, bool mail_only)
                                     .into_new_account = flow_flag(f, "into_new_account"),
                                     .skipped = skipped_add,
                                     .removed = removed_add,
+                                    .kept = kept_add,
                                     .over_quota = over_quota_add,
                                     .conflict = conflict_add,
                                     .withheld = withheld_add,
@@ -249,7 +263,7 @@ static void restore(struct admin_call *c)
     {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"}, \
     RESTORE_SELECTION, \
     {"into_new_account", ADMIN_BOOL, \
-    .help = "restore even if the address now belongs to a different account"}, \
+    .help = "restore even if the address now belongs to a different account, or if --user is kept as a removed user"}, \
     {"retained_domain", ADMIN_STRING, .idn = true, \
     .help = "only the copy of this domain that the backup's cluster has given up; the exit status is 1 if users or mail remain unmerged"}
 #define RESTORE_FAILURES \
@@ -271,7 +285,7 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
     .fails_if = RESTORE_FAILURES,
     .summary = "Restore users, a mailbox or a message from a backup",
     .about = "Adds missing mail, calendars and contacts to the running cluster and changes nothing that exists. Messages that are already in "
-             "the mailbox are not duplicated. Removed users and mailboxes are recreated. During the restore, the node "
+             "the mailbox are not duplicated. Erased users and deleted mailboxes are recreated. During the restore, the node "
              "needs free disk space for the backup's metadata (STATE in `mailctl backup list`).\n\n"
              "What was revoked after the backup does not return, such as a changed password, an app password or a forward, "
              "and a later lock stays. The output names each (JSON: `withheld` counts them).\n\n"
@@ -283,6 +297,8 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
              "`mailctl upgrade finalize`.\n\n"
              "Mail belongs to an account, not to its address. If the address now belongs to a different account, a "
              "restore of all users skips it and exits with 1, and --user is refused. --into-new-account overrides that.\n\n"
+             "The same holds for a removed user who is still kept: use `mailctl user reinstate`. With --user and --into-new-account, "
+             "the backup becomes a second account, which lacks later mail and has the mail that was purged since.\n\n"
              "In a versioned bucket, objects that were deleted or overwritten are read from their kept versions. If the "
              "list of restore points itself was replaced, use --as-of.\n\n"
              "To restore a whole cluster, see `maild restore` in maild(8).",
@@ -293,7 +309,7 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
                 "mailctl backup restore /var/lib/merlion-backup --user ann@example.org --message '<20261218.4711@example.com>'\n",
     .args = {BACKUP_FOLDER, RESTORE_ARGS, BACKUP_AS_OF},
     .destroys = NOTHING,
-    .confirm = "Without --user, this restores the mail of all users, and can re-create removed ones. Continue?",
+    .confirm = "Without --user, this restores the mail of all users, and can re-create erased ones. Continue?",
     .unasked = "user",
     .columns = {RESTORE_COLUMNS},
     .access = {.flags = RULE_LOCAL})

@@ -71,6 +71,11 @@ static int64_t guests_count(struct scheduler *s, const struct copy *c, int64_t *
     return most > 0 && future_find(s, c, start_r) ? most : 0;
 }
 
+static bool is_future_booking(struct scheduler *s, const struct copy *c, int64_t *start_r)
+{
+    return itip_organizer(c->meeting) && future_find(s, c, start_r);
+}
+
 /* ---- the list ---- */
 
 struct listing {
@@ -84,7 +89,7 @@ static void list_run(struct scheduler *s)
     s->client.account = l->walk.account;
     for (struct copy c; s->error == 0 && event_next(s, &l->walk, &c); event_pass(&l->walk, &c.item)) {
         int64_t start = 0, guests = guests_count(s, &c, &start);
-        if (guests > 0)
+        if (l->walk.is_room ? is_future_booking(s, &c, &start) : guests > 0)
             json_array_append_new(l->rows,
                                   json_pack("{s:I, s:b, s:b, s:I}", "next_ms", (json_int_t)start * 1000, "recurring",
                                             (c.item.flags & DAV_ITEM_RECURRING) != 0, "private",
@@ -93,9 +98,9 @@ static void list_run(struct scheduler *s)
     l->walk.error = s->error;
 }
 
-json_t *leaver_meetings_list(struct services *services, uint64_t account)
+json_t *leaver_meetings_list(struct services *services, uint64_t account, bool is_room)
 {
-    struct listing l = {.walk.account = account, .rows = json_array()};
+    struct listing l = {.walk = {.account = account, .is_room = is_room}, .rows = json_array()};
     if (store_format(services->store) < STORE_FORMAT_DAV ||
         (scheduling_wait(services, list_run, &l) == 0 && l.walk.error == 0))
         return l.rows;
@@ -187,12 +192,14 @@ static int meeting_settle(struct scheduler *s, struct leaver_meetings *m, const 
 }
 
 /* Deleting a room's booking declines it. */
-static int booking_decline(struct scheduler *s, const struct copy *c)
+static int booking_decline(struct scheduler *s, struct leaver_meetings *m, const struct copy *c)
 {
     int64_t start;
-    if (!itip_organizer(c->meeting) || !future_find(s, c, &start))
+    if (!is_future_booking(s, c, &start))
         return 0;
-    return meeting_write(s, (struct scheduling_write){.target = c->item, .schedules = true}, NULL);
+    int rc = meeting_write(s, (struct scheduling_write){.target = c->item, .schedules = true}, NULL);
+    m->canceled += rc == 0;
+    return rc;
 }
 
 static void step_run(struct scheduler *s)
@@ -205,7 +212,7 @@ static void step_run(struct scheduler *s)
         m->is_complete = !event_next(s, m, &c);
         if (m->is_complete)
             break;
-        int rc = m->is_room ? booking_decline(s, &c) : guests_count(s, &c, &start) ? meeting_settle(s, m, &c) : 0;
+        int rc = m->is_room ? booking_decline(s, m, &c) : guests_count(s, &c, &start) ? meeting_settle(s, m, &c) : 0;
         conflicts = rc == ERR_CONFLICT ? conflicts + 1 : 0;
         if (conflicts > 0 && conflicts < ATTEMPTS_MAX)
             continue;

@@ -10,8 +10,9 @@
 
 enum { STORE_FORMAT_LEAVER_MEETINGS = 6 }; /* earlier releases would not send their mail */
 
-/* A new array of {next_ms, recurring, private, attendees}, for the future meetings that the account organizes. NULL: they cannot be read. */
-json_t *leaver_meetings_list(struct services *services, uint64_t account);
+/* A new array of {next_ms, recurring, private, attendees}, for the future meetings that the account organizes, or with
+ * is_room for its future bookings. NULL: they cannot be read. */
+json_t *leaver_meetings_list(struct services *services, uint64_t account, bool is_room);
 
 struct leaver_meetings {
     struct services *services;
@@ -23,8 +24,8 @@ struct leaver_meetings {
     uint64_t collection;
     char name[DAV_NAME_MAX + 1];
     bool is_complete;
-    unsigned handed, canceled;
-    int error; /* not 0: some meetings remain */
+    unsigned handed, canceled; /* a declined booking counts as canceled */
+    int error;                 /* not 0: some meetings remain */
 };
 /* Works on a struct leaver_meetings for about a second. Not on the compute pool, which its mail needs. */
 void leaver_meetings_step(void *meetings);

@@ -17,6 +17,7 @@
 #include "store/domains.h"
 #include "store/hidden.h"
 #include "store/ownership.h"
+#include "store/removed_users.h"
 
 struct restoring {
     const struct restore_order *o;
@@ -31,6 +32,8 @@ struct restoring {
     struct slice domain; /* the retained one; empty: all that the backup's cluster served */
     uint64_t mailbox;    /* the open one, in the backup */
     struct buf record;
+    json_t *kept; /* keys: the identities of the cluster's removed users */
+    bool is_kept; /* destination_find: the account is one of them */
     int status;
 };
 
@@ -162,6 +165,31 @@ static int live_view_open(struct restoring *r, struct store_view **v_r)
     return rc ? err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc)) : 0;
 }
 
+struct kept_walk {
+    struct store_view *view;
+    json_t *identities;
+};
+
+static bool kept_add(void *arg, const struct removed_user *user)
+{
+    const struct kept_walk *w = arg;
+    char text[IDENTITY_TEXT_SIZE];
+    struct store_account a;
+    if (store_account_get_stored(w->view, user->id, &a) == 0) {
+        const struct slice identity = account_ref_make(w->view, &a, text).identity;
+        json_object_setn_new_nocheck(w->identities, (const char *)identity.p, identity.n, json_true());
+    }
+    return true;
+}
+
+/* A removed account is newer than any backup of it, and knows which of its mail was purged. */
+static bool is_kept(const struct restoring *r, const struct store_account *was)
+{
+    char text[IDENTITY_TEXT_SIZE];
+    const struct slice identity = account_ref_make(r->scratch.view, was, text).identity;
+    return json_object_getn(r->kept, (const char *)identity.p, identity.n) != NULL;
+}
+
 /* The account that gets the mail of the backup's account `was`, or 0 if it has to be created or completed. */
 static int destination_find(struct restoring *r, const struct store_account *was, uint64_t *account_r)
 {
@@ -177,8 +205,11 @@ static int destination_find(struct restoring *r, const struct store_account *was
         return err_set(r->e, ERR_CONFLICT, "%.*s has moved to another cluster: restore it there", (int)was->address.n,
                        (const char *)was->address.p);
     }
+    if (!r->kept)
+        store_removed_user_each(v, SLICE_LITERAL(""), kept_add, &(struct kept_walk){v, r->kept = json_object()});
     rc = account_ref_find(v, &ref, &now);
     *account_r = account_is_loading(&now) && !r->o->mail_only ? 0 : now.id;
+    r->is_kept = rc == ERR_NOTFOUND && is_kept(r, was);
     store_view_close(&v);
     if (rc == 0 || rc == ERR_NOTFOUND || (*account_r && r->o->into_new_account))
         return 0;
@@ -289,6 +320,9 @@ static int one_restore(struct restoring *r)
     if (o->mail_only && (rc == ERR_CONFLICT || (rc == 0 && (!account || account != owner))))
         return err_set(r->e, ERR_NOTFOUND, "in restore point %s, %s was the address of a different account", point,
                        o->account);
+    r->result->is_kept = rc == 0 && r->is_kept && !o->into_new_account;
+    if (r->result->is_kept)
+        return err_set(r->e, ERR_CONFLICT, "%s is kept as a removed user, who is newer than the backup", o->account);
     if (o->mailbox && store_mailbox_find(r->scratch.view, was.id, slice_str(o->mailbox), &m) != 0)
         return err_set(r->e, ERR_NOTFOUND, "in restore point %s, %s has no mailbox %s", point, o->account, o->mailbox);
     rc = rc ? rc : account_restore(r, &was, account);
@@ -311,7 +345,10 @@ static bool next_restore(void *arg, const struct store_account *was)
         r->o->skipped(r->o->arg, was->address);
         return true;
     }
-    if (rc == 0 && (account || was->created_ms >= r->o->since_ms))
+    const bool is_wanted = account || was->created_ms >= r->o->since_ms;
+    if (rc == 0 && r->is_kept && (is_wanted || r->o->retained_domain))
+        r->o->kept(r->o->arg, was->address);
+    else if (rc == 0 && is_wanted)
         rc = account_restore(r, was, account);
     else if (rc == 0 && r->o->retained_domain)
         r->o->removed(r->o->arg, was->address);
@@ -390,6 +427,7 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     scratch_close(&r->scratch);
     backup_close(&r->backup);
     buf_close(&r->record);
+    json_decref(r->kept);
     mem_free(r);
     return rc;
 }

@@ -13,19 +13,22 @@
 struct restore_order {
     const struct backup_place *place;
     const char *point;           /* NULL: the newest */
-    const char *account;         /* re-created if it was removed; NULL: all */
+    const char *account;         /* re-created if it was erased; NULL: all */
     const char *retained_domain; /* only the backup's hidden copy of this domain (store/ownership.h), or NULL */
     const char *mailbox;         /* NULL: all */
     const char *message;         /* its Message-ID; NULL: all */
     int64_t since_ms, until_ms;  /* when it was saved to its mailbox (RFC 8514), not its INTERNALDATE */
     const char *to; /* the mailbox that it goes into, or for a whole account one above all; NULL: as they were */
     struct scratch_order scratch;
-    bool mail_only;        /* `account` must exist, and be the same as in the backup. Its scripts are not restored */
-    bool into_new_account; /* also restore into a different account that now has the same address */
+    bool mail_only; /* `account` must exist, and be the same as in the backup. Its scripts are not restored */
+    bool
+        into_new_account; /* also restore into a different account that now has the same address, or beside a removed one */
     /* Called, when all accounts are restored, for each address that now belongs to a different account or to an alias. */
     void (*skipped)(void *arg, struct slice address);
     /* The same for each user of the retained domain who is missing here, and whom since_ms keeps from being re-created. */
     void (*removed)(void *arg, struct slice address);
+    /* The same for each user who is kept as removed (store/removed_users.h), and so is not re-created. */
+    void (*kept)(void *arg, struct slice address);
     /* The same for each account that a quota or a limit kept from being restored completely. */
     void (*over_quota)(void *arg, struct slice address, const char *why);
     /* Called for each booking that an existing room does not get back, because its time is taken. */
@@ -41,13 +44,14 @@ struct restore_result {
     struct losses losses;
     struct unmerged unmerged; /* with retained_domain */
     bool account_made;
+    bool is_kept;        /* o->account was refused, because it is kept as removed */
     bool unfinished;     /* an account was created, and not activated */
     bool salvaged;       /* something was not at its place in the backup, but elsewhere */
     bool refers_to_cold; /* the restore point leaves cold mail in its bucket */
 };
 /* Whether existing accounts get their missing events, tasks and contacts. */
 bool restore_selects_dav(const struct restore_order *o);
-/* Blocks. ERR_CONFLICT: the address o->account now belongs to a different account or to an alias. */
+/* Blocks. ERR_CONFLICT: the address o->account now belongs to a different account or to an alias, or see is_kept. */
 int restore_in(struct services *s, const struct restore_order *o, const struct backup_watch *w,
                struct restore_result *result, struct err_detail *e);
 

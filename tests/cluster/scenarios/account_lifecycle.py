@@ -94,7 +94,7 @@ def crossings(t, cluster, folder):
         same_parts(u, "reinstated", parts, {**expected, "roles": empty["roles"]})
 
     for u in users:
-        u.ctl("user remove", "--yes")
+        u.ctl("user erase", "--yes")
         interrupt(node, folder, u.address)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         pool.submit(node.ctl, "restore", folder, ok=False)
@@ -116,7 +116,7 @@ def unfinished(cluster):
 
 def abandoned(cluster, folder):
     node, user = cluster.nodes[0], User(None, 0, ()).address
-    node.ctl("user", "remove", user, "--yes")
+    node.ctl("user", "erase", user, "--yes")
     interrupt(node, folder, user)
     check(unfinished(cluster) == [user], cluster.status())
     for command in "user list", "share list", "sieve list", "sender list", "sieve forwards":

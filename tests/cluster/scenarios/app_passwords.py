@@ -115,7 +115,7 @@ def export_and_restore(t, admin, node, scanner):
     wait_closed([session])
     admin.ctl("apply", "-", "--restore-access", text=exported)
     admin.ctl("user", "remove", ANN, "--yes")
-    admin.ctl("restore", backup, "--user", ANN)
+    admin.ctl("restore", backup, "--user", ANN, "--into-new-account")
     login(node, "submission", scanner)
 
 

@@ -185,7 +185,7 @@ def deleted_and_restored(t, cluster, folder, before):
     def shares():
         return sorted(str(row) for row in json.loads(node.ctl("share", "list", "--json").stdout)["shares"])
     shared = shares()
-    node.ctl("user", "remove", gone, "--yes")
+    node.ctl("user", "erase", gone, "--yes")
     check(len(shared) == 3 and not shares(), f"shared before a user was removed: {shared}, and after: {shares()}")
 
     def back(*words):

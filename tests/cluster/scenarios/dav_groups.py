@@ -163,7 +163,7 @@ def life_cycle(t, w, link):
     w.ctl("calendar", "unshare", ANN, ALL, "--calendar", "default")
     w.ctl("user", "remove", ANN, "--yes")
     same(names(dee), [], "a removed owner")
-    w.ctl("restore", folder, "--user", ANN)
+    w.ctl("restore", folder, "--user", ANN, "--into-new-account")
     same((names(dee), ask(w.node, "calendar", "link", "list", ANN)["links"]), (["work"], []), "a restored owner")
     same(w.anybody.http("GET", link).status, 404, "a restored owner's link")
     link = link_add(w, ANN)

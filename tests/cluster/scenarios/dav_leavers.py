@@ -136,6 +136,24 @@ def interruption(o):
     same(sorted(mail), ["CANCEL"] * 40 + ["REQUEST"] * 40, "the guest's mail")
 
 
+def reinstatement(o):
+    loft = "loft@example.org"
+    o.ctl("room", "add", loft)
+    ida, person = user_add(o, "ida")
+    person.store(meeting("idas", ida, [loft], start="20300210T120000Z")).ok()
+    o.ann.store(meeting("anns", ANN, [loft], start="20300211T120000Z")).ok()
+    o.settle()
+    o.ctl("user", "remove", ida, "--yes")
+    same(effects(o, f"room remove {loft}")["bookings-declined"][0], 2, "the preview")
+    check("declined: 2" in o.ctl("room", "remove", loft, "--yes").stdout, "the result does not count the bookings")
+    for address in loft, ida:
+        o.ctl("user", "reinstate", address)
+    o.bob.store(meeting("rival", BOB, [loft], start="20300210T120000Z")).ok()
+    o.settle()
+    same([params(who.copy(uid), loft) for who, uid in ((person, "idas"), (o.ann, "anns"), (o.bob, "rival"))],
+         [["ACCEPTED"], ["ACCEPTED"], ["DECLINED"]], "the bookings of a reinstated room")
+
+
 def removal(o):
     hall, backup = "hall@example.org", os.path.join(o.cluster.dir, "backup")
     o.ctl("room", "add", hall)
@@ -150,7 +168,7 @@ def removal(o):
     o.ctl("backup", backup, "--plain")
     o.ctl("room", "remove", hall, "--yes")
     o.ctl("user", "erase", ned, "--yes")
-    o.ctl("restore", backup, "--user", hall)
+    o.ctl("restore", backup, "--user", hall, "--into-new-account")
     user_add(o, "ned")
     becomes(lambda: sorted(field(text, "UID") for text in bookings(o)), ["cats", "old", "ongoing", "outsiders", "series", "strangers"],
             "the room")
@@ -174,7 +192,8 @@ def room_removal(o):
         o.ann.store(meeting(f"past{day}", ANN, [attic], start=PAST + "170000Z")).ok()
         o.settle()
         o.ctl("user", "hold", attic)
-        fails(o.node, "hold", *command, "--yes")
+        r = o.node.ctl(*command, "--yes", ok=False)
+        check(r.returncode and "hold" in r.stdout + r.stderr, r)
         same(params(o.ann.copy(f"once{day}"), attic), ["ACCEPTED"], "after a refusal")
         o.ctl("user", "release", attic, "--yes")
         o.ctl(*command, "--yes")
@@ -197,7 +216,7 @@ def run(t):
     office = Office(t, 1, env=clock.env)
     office.clock = clock
     office.ctl("domain", "sign", "example.org")
-    for part in handover, cancellation, interruption, room_removal, removal:
+    for part in handover, cancellation, interruption, room_removal, removal, reinstatement:
         part(office)
         t.say(part.__name__)
     office.cluster.verify()

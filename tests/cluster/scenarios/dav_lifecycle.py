@@ -157,7 +157,7 @@ def user_restores(node, ann, bob, work, folder):
     check(len(collections(heir)) == 2 and not heir.items(heir.calendar) and collections(bob) == unshared, "a reused address inherits")
     check(heir.http("GET", ann.calendar + "m.ics").status in (403, 404), "the removed user's URL works")
     node.ctl("user", "remove", ANN, "--yes")
-    node.ctl("restore", folder, "--user", ANN)
+    node.ctl("restore", folder, "--user", ANN, "--into-new-account")
     check(contents(ann) == before and token_refused(ann, token), "the restore of a removed user")
     check(contents(bob) == bobs and bob.items(bob.calendars + "inbox/") == invitations, "the restore as a colleague sees it")
     return before, token

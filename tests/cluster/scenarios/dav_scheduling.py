@@ -219,7 +219,7 @@ def reused_attendees(o):
     o.ctl("user", "rename", renamed, "new." + renamed, "--no-alias", "--yes")
     o.ctl("user", "rename", aliased, "new." + aliased, "--yes")
     update("invited", everybody, "Vacant", "3.7 3.7 1.2 3.7")
-    o.ctl("restore", backup, "--user", restored)
+    o.ctl("restore", backup, "--user", restored, "--into-new-account")
     heirs = {address: user_add(o, address) for address in (removed, renamed)}
     o.ann.http("MOVE", o.ann.path_of("invited"), headers={"Destination": o.ann.path_of("moved")}).ok()
     for summary in "First", "Second":
@@ -258,7 +258,7 @@ def later_owners(o):
     o.ctl("backup", backup, "--plain")
     for address in revived, back:
         o.ctl("user", "remove", address, "--yes")
-        o.ctl("restore", backup, "--user", address)
+        o.ctl("restore", backup, "--user", address, "--into-new-account")
     o.ctl("alias", "add", pointed, BOB)
     o.ctl("alias", "add", pointed, CAT)
     o.ctl("alias", "remove", pointed, BOB, "--yes")

@@ -10,7 +10,7 @@ from support.api import Api
 from support.clock import Clock
 from support.cluster import PASSWORD, check, wait_for
 from support.faulty_imap import FaultyImap, text_of
-from support.mail import Imap
+from support.mail import Imap, Smtp
 from support.mail_import import DOMAIN, add_user, stored
 from support.mailctl import ask
 from support.terminal import at_terminal
@@ -178,7 +178,21 @@ def messages_of(node, user):
     return 0 if node.ctl("user", "show", user, ok=False).returncode else ask(node, "user", "show", user)["messages"]
 
 
+def room_is_undone(node, undo):
+    """Nobody can log in to a room, so it has no recipe. dav_leavers.py checks its bookings."""
+    room = f"room@{DOMAIN}"
+    node.ctl("room", "add", room)
+    smtp = Smtp(node)
+    smtp.send("sam@far.example", [room], MAIL[0])
+    smtp.quit()
+    node.ctl("room", "remove", room, "--yes")
+    check(messages_of(node, room) == 0, "room remove has destroyed nothing")
+    node.ctl(*undo.split(), room)
+    check(messages_of(node, room) == 1, f"{undo} has not undone room remove")
+
+
 def the_others_are_undone(node, operations):
+    room_is_undone(node, operations.pop("room remove")[1])
     for command, (_, undo, _) in operations.items():
         check(command in RECIPES, f"{command}: add a recipe that shows that `{undo}` undoes it")
         user = add_user(node, command.replace(" ", "-"))

@@ -66,7 +66,7 @@ def users(w):
     w.ctl("backup", backup, "--plain")
     w.ctl("user", "remove", cy["user"], "--yes")
     w.ctl("domain", "limit", DOMAIN, "--max-users", "3")
-    refused(w, "maximum number of users", "restore", backup, "--user", cy["user"])
+    refused(w, "maximum number of users", "restore", backup, "--user", cy["user"], "--into-new-account")
 
 
 def postmaster(w):

@@ -258,7 +258,7 @@ def renames_and_restores(w, ann):
     submission = ann.send(f"To: {BOB}", envelope=envelope(ANN, BOB, HOLDFOR="7200"))
     w.ctl("backup", folder, "--plain")
     w.ctl("user", "remove", renamed, "--yes")
-    w.ctl("restore", folder, "--user", renamed)
+    w.ctl("restore", folder, "--user", renamed, "--into-new-account")
     same(settings(renamed), expected, "after the restore of the user")
     same(refusal(ann.jmap, "EmailSubmission/set", submission["id"], {"undoStatus": "canceled"}), None, "the cancel after the backup")
     w.cluster.verify()

@@ -76,7 +76,7 @@ def run(t):
         snooze(ann, emails[subject], when)
     node.ctl("backup", backup, "--plain")
     node.ctl("user", "remove", user, "--yes")
-    node.ctl("restore", backup, "--user", user)
+    node.ctl("restore", backup, "--user", user, "--into-new-account")
     ann = Jmap(node, user)
     emails, kept = listed(ann, "Snoozed"), {"until": later, "mailboxId": boxes(ann)["Snoozed"]}
     same({subject: e["snooze"] for subject, e in emails.items()}, {"1": kept, "2": kept, "3": None}, "after the restore")

@@ -382,7 +382,7 @@ def restores(t, cluster):
     node.ctl("backup", backup, "--plain")
     node.ctl("user", "release", lee, "--yes")
     wait_deleted(node, lee)
-    node.ctl("restore", backup, "--user", lee)
+    node.ctl("restore", backup, "--user", lee, "--into-new-account")
     node.ctl("user", "release", lee, "--yes")
     wait_leaver(node, lee, deletion_waits_for="restore")
     cluster.verify()

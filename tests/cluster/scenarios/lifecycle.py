@@ -242,7 +242,7 @@ def recreate(t, node, *users):
     for user in users:
         node.ctl("user", "remove", user, "--yes")
     for user in users:
-        node.ctl("restore", backup, "--user", user)
+        node.ctl("restore", backup, "--user", user, "--into-new-account")
 
 
 def included_script(t, node):

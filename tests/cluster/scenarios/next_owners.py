@@ -51,7 +51,7 @@ def reused_addresses(w):
     w.ctl("domain", "add", DOMAIN, "--catch-all", "none")
     w.user("ann")
     w.ctl("alias", "set", desk, ann)
-    w.ctl("restore", backup, "--user", restored)
+    w.ctl("restore", backup, "--user", restored, "--into-new-account")
     w.send("first", bob, detail, notifier, includer, bystander, restored)
     for user in detail, notifier, includer, restored:
         w.has(user, ["first", NOTICE])

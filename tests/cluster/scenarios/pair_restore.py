@@ -146,7 +146,7 @@ class Scenario:
 
     def diverged_copy_is_merged(self):
         since = "--since", time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() - 2))
-        self.b.ctl("user", "remove", REMOVED, "--yes")
+        self.b.ctl("user", "erase", REMOVED, "--yes")
         for user, node in (ADDED, self.a), (TWICE, self.a), (TWICE, self.b):
             self.user_add(user, node)
         users = self.user, ADDED, REMOVED, TWICE

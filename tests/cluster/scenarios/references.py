@@ -65,7 +65,7 @@ def removal(t, node):
     equal(add_user(node, ANN)["inherits"], [{"kind": "script", "name": f"rules of {CY}"}])
     equal([r["kind"] for r in ask(node, "user", "references", ANN)["references"]], ["script"])
     node.ctl("user", "remove", ANN, "--yes")
-    notes = ask(node, "restore", folder, "--user", ANN)["notes"]
+    notes = ask(node, "restore", folder, "--user", ANN, "--into-new-account")["notes"]
     check(any(PAYROLL in note for note in notes), f"the restore names no list: {notes}")
     equal([aliases(node)[name]["targets"] for name in (OWN, PAYROLL)], [[ANN], [BOB]])
     wait_for_notice(node, "alias-leads-nowhere", [])

@@ -2,6 +2,7 @@
 
 account_lifecycle.py compares each part of a reinstated account, and access_matrix.py its credentials."""
 import json
+import os
 
 from support import upgrading
 from support.api import Api
@@ -9,7 +10,7 @@ from support.checks import equal
 from support.clock import Clock
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap, Smtp
-from support.mailctl import ask, fails
+from support.mailctl import ask, fails, partly
 from support.sessions import refused
 from support.smtp import rcpt_code
 from support.users import shown, user_add
@@ -19,9 +20,10 @@ ANN, BOB, CY, SALES, TEAM = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "cy",
 DAY_S = 24 * 3600
 
 
-def deliver(node, to):
+def deliver(node, to, subject="contract"):
     smtp = Smtp(node)
-    smtp.send("sam@far.example", [to], b"From: sam@far.example\r\nSubject: contract\r\n\r\nHello\r\n")
+    smtp.send("sam@far.example", [to],
+              f"From: sam@far.example\r\nSubject: {subject}\r\nMessage-ID: <{subject}@far.example>\r\n\r\nHello\r\n".encode())
     smtp.quit()
 
 
@@ -70,7 +72,8 @@ def next_owner(node):
     check(ANN not in str(seen(node, BOB)) + node.ctl("export").stdout + node.ctl("mail", "search", "--subject", "contract").stdout,
           "a removed user is visible")
 
-    user_add(node, ANN)
+    notes = ask(node, "user", "add", ANN, "--password-stdin", text=PASSWORD + "\n")["notes"]
+    check(f"user reinstate {ANN} --id {first}" in str(notes), notes)
     second = shown(node, ANN)["id"]
     check(CY not in str(seen(node, ANN)) and shown(node, ANN)["messages"] == 0, "the next owner inherits")
     equal(targets(node), {SALES: [], TEAM: [BOB]})
@@ -119,9 +122,44 @@ def other_ways(node):
     refused(node, "imap", PASSWORD, user=leaver)
 
     lines = [line for line in node.ctl("export").stdout.splitlines() if json.loads(line).get("user") != ANN]
-    node.ctl("apply", "-", "--prune-users", "1", "--yes", text="\n".join(lines))
+    check("user reinstate" in node.ctl("apply", "-", "--prune-users", "1", "--yes", text="\n".join(lines)).stdout, "no undo is named")
     equal(removed(node), [ANN])
     node.ctl("user", "reinstate", ANN)
+
+
+def restores_and_purges(t, node):
+    user, backup = f"pat@{DOMAIN}", os.path.join(t.folder("files"), "backup")
+    user_add(node, user)
+    for to, subject in (user, "early"), (user, "late"), (BOB, "early"), (BOB, "late"):
+        deliver(node, to, subject)
+    node.ctl("backup", backup, "--plain")
+    early = ask(node, "mail", "purge", "--subject", "early", "--yes")["purge"]
+    partly(node, "undelete", user, "--message", "<early@far.example>")
+    equal([node.ctl("undelete", user, option, "nope", ok=False).returncode for option in ("--message", "--uid")], [3, 3])
+    node.ctl("user", "remove", user, "--yes")
+    fails(node, "user reinstate", "backup", "restore", backup, "--user", user)
+    check("user reinstate" in str(partly(node, "backup", "restore", backup, "--yes")["incomplete"]) and not shown(node, user),
+          "a restore of all users re-creates a removed one")
+    check("user reinstate" in node.ctl("apply", "-", "--dry-run", text=json.dumps({"user": user})).stdout, "apply hides the account")
+
+    def listed():
+        return early in [row["purge"] for row in ask(node, "mail", "purge", "list")["purges"]]
+    node.ctl("undelete", "matching", "--purge", early)
+    check(listed(), "a purge is not listed although a removed user has its mail")
+    node.ctl("mail", "purge", "--subject", "late", "--yes")
+    said = node.ctl("user", "reinstate", user).stdout
+    check("mail purge --subject 'late'" in said and "early" not in said, said)
+    node.ctl("undelete", "matching", "--purge", early)
+    equal((listed(), shown(node, user)["messages"]), (False, 2))
+
+    imap = Imap(node, user)
+    imap.select("INBOX")
+    imap.do("STORE 1 +FLAGS (\\Deleted)")
+    imap.do("EXPUNGE")
+    imap.logout()
+    for limit, status in ("1", 1), ("2", 0):
+        node.ctl("user", "quota", user, "--messages", limit, "--yes")
+        equal(node.ctl("undelete", user, "--preview", ok=False).returncode, status)
 
 
 def customers(node):
@@ -182,6 +220,7 @@ def run(t):
     next_owner(node)
     changes_meanwhile(node)
     other_ways(node)
+    restores_and_purges(t, node)
     customers(node)
     cluster.verify()
     expiry(node, clock)

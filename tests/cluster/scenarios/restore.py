@@ -130,7 +130,7 @@ def reused_address(node, folder, reused, aliased, removed):
     add_again(node, reused)
     node.ctl("user", "remove", aliased, "--yes")
     node.ctl("alias", "add", aliased, reused)
-    node.ctl("user", "remove", removed, "--yes")
+    node.ctl("user", "erase", removed, "--yes")
 
     for run in "first", "second":  # the second run recognizes the account that the first one re-created
         r = node.ctl("restore", folder, "--json", ok=False)
@@ -149,7 +149,7 @@ def reused_address(node, folder, reused, aliased, removed):
 
     # A backup of the re-created account fits the account that an older backup re-creates.
     node.ctl("backup", folder + "-later")
-    node.ctl("user", "remove", removed, "--yes")
+    node.ctl("user", "erase", removed, "--yes")
     restore(node, folder, "--user", removed)
     check(restore(node, folder + "-later", "--user", removed)["present"] == 1, "a later backup does not fit")
 
@@ -181,7 +181,7 @@ def full_users(node, folder):
     def quotas():
         return {key: value for key, value in json.loads(node.ctl("user", "show", full, "--json").stdout).items() if "quota" in key}
     before = quotas()
-    node.ctl("user", "remove", full, "--yes")
+    node.ctl("user", "erase", full, "--yes")
     said = node.ctl("restore", folder, "--user", full).stdout
     check(f"Re-created {full}" in said and "Withheld" not in said, said)
     expect(node, full, {"INBOX": 3}, "a full user was re-created")

@@ -82,7 +82,7 @@ def revocations(node: Node, backup: str) -> None:
 
     def remove_all() -> None:
         for user in ANN, CY, DEE, EVE:
-            node.ctl("user", "remove", user, "--yes")
+            node.ctl("user", "erase", user, "--yes")
 
     def check_access(how: str) -> None:
         export = node.ctl("export").stdout
@@ -162,7 +162,7 @@ def recovery_codes(node: Node, backup: str) -> None:
     totp(node, "verify", users[0], apps[0].recovery[0])
     for user, left in zip(users, (0, 10)):
         node.ctl("user", "remove", user, "--yes")
-        said = node.ctl("backup", "restore", backup, "--user", user, "--yes", ok=False)
+        said = node.ctl("backup", "restore", backup, "--user", user, "--into-new-account", "--yes", ok=False)
         shown = totp(node, "show", user)
         check(shown["enabled"] and shown["recovery_codes_left"] == left, f"{shown} after {said}")
         check(("recovery codes" in said.stdout + said.stderr) == (left == 0), said)

@@ -182,7 +182,7 @@ def restore(w):
     before = sorted(sieve_lines(w))
     w.raw("backup", backup, "--plain")
     w.raw("user", "remove", ann, "--yes")
-    w.raw("restore", backup, "--user", ann)
+    w.raw("restore", backup, "--user", ann, "--into-new-account")
     equal(sorted(sieve_lines(w)), before)
     w.send("restored", ann)
     w.has(ann, ["early", "both", "operator", "restored"], "Archive")
@@ -237,7 +237,7 @@ def set_by_user(w):
     equal((w.json("apply", "-", data=exported)["made"], set_by()), (2, ["user", "user"]))
     w.raw("backup", backup, "--plain")
     w.raw("user", "remove", una, "--yes")
-    w.raw("restore", backup, "--user", una)
+    w.raw("restore", backup, "--user", una, "--into-new-account")
     equal(set_by(), ["user", "user"])
 
 

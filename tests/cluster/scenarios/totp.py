@@ -152,7 +152,7 @@ def restores(t, cluster):
     totp(node, "verify", ANN, ann.recovery[0])
     node.ctl("backup", backup, "--plain")
     node.ctl("user", "remove", BOB, "--yes")
-    node.ctl("restore", backup, "--user", BOB)
+    node.ctl("restore", backup, "--user", BOB, "--into-new-account")
     node.ctl("user", "rename", BOB, "robert@example.org")
     totp(node, "verify", "robert@example.org", bob.next())
     nothing_leaks(cluster, backup)

@@ -76,7 +76,7 @@ def files(t, node):
     node.ctl("domain", "protocols", "example.org", "--pop3", "default")
     check(json.loads(node.ctl("apply", "-", "--json", text=exported).stdout)["made"] == 2, "apply of an export")
     node.ctl("user", "remove", SCANNER, "--yes")
-    node.ctl("restore", backup, "--user", SCANNER)
+    node.ctl("restore", backup, "--user", SCANNER, "--into-new-account")
     check(node.ctl("export").stdout == exported, "the restored user lacks its settings")
 
 

@@ -66,7 +66,7 @@ def restored_after(*steps):
                 before_removal(d)
             for user in d.local:
                 d.ctl("user", "remove", d.address(user))
-                d.ctl("restore", folder, "--user", d.address(user))
+                d.ctl("restore", folder, "--user", d.address(user), "--into-new-account")
     return step
 
 

@@ -19,7 +19,8 @@
 #define DOMAIN_OWNER owner_domain(SLICE_LITERAL(MX_DOMAIN))
 
 static const char moved_attributes[] =
-    "name shared-mailbox activity protocol.* room room.before-removal app-passwords app-password-policy totp "
+    "name shared-mailbox activity protocol.* room room.before-removal room.vacated app-passwords app-password-policy "
+    "totp "
     "web.history "
     "credentials.revoked role-change login-networks network-refusal password-refusal "
     "directory.failed-binds secured secured.findings secured.item/* directory.id directory.password-stamp "
