@@ -183,7 +183,8 @@ static void omissions_add(const struct apply *a, json_t *data)
                                             "apply --restore-access.",
                                             a->withheld));
     if (a->ignored > 0)
-        admin_incomplete(data, json_sprintf("%zu ignored: the list of changes gives the reasons.", a->ignored));
+        admin_incomplete(data, json_sprintf("%zu ignored: the list of changes gives each reason, such as a legal hold.",
+                                            a->ignored));
 }
 
 static void plan_done(struct task *t)
