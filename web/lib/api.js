@@ -65,7 +65,7 @@ export const hooks = {
   sessionEnded: () => {},
   enrollmentRequired: () => {},
   changedInOneZone: () => {},
-  partlyDone: (/** @type {string[]} */ _missing) => {},
+  partlyDone: (/** @type {string[]} */ _missing, /** @type {boolean} */ _isChange) => {},
   hasUnsavedInput: () => false,
   reauthenticate: () => Promise.resolve(false),
   approve: (/** @type {() => Promise<Api.Result<"preview">>} */ _preview) => Promise.resolve(true),
@@ -222,7 +222,7 @@ export async function request(route, args = {}, { onProgress, signal, read } = {
       if (result?.one_zone && !args.dry_run)
         hooks.changedInOneZone();
       if (result?.incomplete && !("refusal" in result)) // the operation itself reports what its preview has foreseen
-        hooks.partlyDone(result.incomplete);
+        hooks.partlyDone(result.incomplete, !isRead(route) && !args.dry_run);
       return /** @type {Result} */ (result);
     } catch (error) {
       const unreachable = error instanceof Problem && [0, 502, 504].includes(error.status);

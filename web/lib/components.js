@@ -143,11 +143,17 @@ let isPartlyDone = false; // what the user has last clicked on
 /**
  * Shows what a result lacks, instead of the confirmation that the screen gives for it.
  * @param {string[]} missing
+ * @param {boolean} isChange the warning stays until it is dismissed; that of a list or a preview ends with the next click
  */
-export function showPartlyDone(missing) {
-  isPartlyDone = true;
-  addEventListener("click", () => { isPartlyDone = false; }, { capture: true, once: true });
+export function showPartlyDone(missing, isChange) {
   showWarning(missing.join(" "));
+  const item = document.querySelector("#toasts > .warning");
+  isPartlyDone = true;
+  addEventListener("click", () => {
+    isPartlyDone = false;
+    if (!isChange)
+      item?.remove();
+  }, { capture: true, once: true });
 }
 
 /**
