@@ -15,6 +15,7 @@ static const struct effect deleted = {"user-removed", "All mail is deleted now, 
                                       "users"};
 static const struct effect kept = {
     "user-removed", "The account is kept for deleted.days, and can be reinstated until then", "user", "users"};
+static const struct effect cut = {"retention-cut", "Erasure ignores the user's own retention period", "user", "users"};
 static const struct effect items_deleted = {
     "calendars-removed", "Calendars and contacts are deleted, and only a room tells its organizers", "user", "users"};
 static const struct effect meetings = {"meetings-orphaned",
@@ -113,15 +114,25 @@ static bool removal_is_final(const struct preview *p)
     return store_view_format(p->view) < STORE_FORMAT_SAFE_DEFAULTS || store_keep_days(p->view) == 0;
 }
 
+bool removal_cuts_retention(struct store_view *v, const struct store_account *a)
+{
+    return a->keep_days > (store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS ? 0 : (int)store_keep_days(v));
+}
+
 void preview_pruned_user(struct preview *p, const struct store_account *a)
 {
     if (removal_is_final(p))
         preview_add(p, &deleted, a->address, a->messages, a->used_bytes);
+    if (removal_cuts_retention(p->view, a))
+        preview_add(p, &cut, a->address, 0, 0);
 }
 
 static void removal_count(struct preview *p)
 {
+    struct store_account a;
     live_user_count(p, removal_is_final(p));
+    if (preview_account(p, "address", &a) && removal_cuts_retention(p->view, &a))
+        preview_add(p, &cut, a.address, 0, 0);
 }
 ADMIN_PREVIEW(user_removal, removal_count)
 

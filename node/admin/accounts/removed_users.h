@@ -10,6 +10,8 @@ json_t *removed_users_find(struct store_view *v, const struct principal *p, cons
 /* A new sentence for the next owner of a canonical address: that a removed account with mail had it. NULL: none did. Reads all removed
  * users. p: NULL stands for an administrator. */
 json_t *removed_user_note(struct store_view *v, const struct principal *p, struct slice address);
+/* Whether a removal erases the account before the user's own retention period ends. */
+bool removal_cuts_retention(struct store_view *v, const struct store_account *a);
 
 /* ---- main loop ---- */
 

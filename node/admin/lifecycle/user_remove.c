@@ -61,12 +61,20 @@ static void live_user_remove(struct admin_call *c, uint64_t erased)
     op.if_account = erased;
     op.erase = erased != 0;
     json_t *found = user_references_find(c);
+    char text[ADMIN_ADDRESS_MAX];
+    struct store_account a;
+    struct store_view *v = found && !erased ? admin_view_if_possible(c) : NULL;
+    const bool is_cut =
+        v && store_account_find(v, admin_lower(op.address, text), &a) == 0 && removal_cuts_retention(v, &a);
     if (!found || !room_vacate(c, op.address) ||
         !admin_commit(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release"))
         return;
     report(c, found);
     if (!erased)
         removed_user_report(c);
+    if (is_cut)
+        admin_note(admin_result(c),
+                   json_sprintf("The user's own retention period (%d days) does not delay the erasure.", a.keep_days));
     (void)user_references_sweep_wait(c, found);
     admin_done_on_all(c);
 }

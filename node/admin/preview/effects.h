@@ -49,7 +49,7 @@ void preview_tokens(struct preview *p, const struct store_account *a, enum token
 
 /* ---- node/admin/accounts/removal_preview.c ---- */
 
-/* Only if the removal would erase the account. */
+/* Only if the removal would erase the account at once, or before the user's own retention period ends. */
 void preview_pruned_user(struct preview *p, const struct store_account *a);
 
 /* ---- settings.c ---- */

@@ -200,7 +200,10 @@ def expiry(node, clock):
         wait_for(lambda: ask(node, "cluster", "time")["time_ms"] >= due, 60, "the clock has not advanced")
         node.ctl("user", "name", BOB, f"Bob {days}")
     days_pass(13)
-    node.ctl("user", "remove", CY, "--yes")
+    for days, is_cut in (14, False), (90, True):
+        node.ctl("user", "retention", CY, str(days))
+        equal("own retention period" in node.ctl("user", "remove", CY, "--preview").stdout, is_cut)
+    check("own retention period (90 days)" in node.ctl("user", "remove", CY, "--yes").stdout, "the result hides the longer period")
     check(ANN in removed(node), "a user is erased early")
     days_pass(2)
     wait_for(lambda: removed(node) == [CY], 30, lambda: f"after 15 days: {removed(node)}")
