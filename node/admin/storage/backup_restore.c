@@ -113,6 +113,17 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
     if (r->loaded.purged)
         flow_note(f, json_sprintf("Purged messages that were left out: %llu. Only undoing the purge restores them.",
                                   (unsigned long long)r->loaded.purged));
+    if (r->retained)
+        flow_note(f,
+                  json_sprintf("Retained deleted messages that were left out: %llu.", (unsigned long long)r->retained));
+    if (r->held)
+        admin_incomplete(f->answer, json_sprintf("Deleted messages on legal hold that were left out: %llu. Keep this "
+                                                 "backup: they return only with the whole cluster.",
+                                                 (unsigned long long)r->held));
+    if (r->queued)
+        admin_incomplete(f->answer, json_sprintf("Queued messages that were left out: %llu. Keep this backup, and see "
+                                                 "runbooks/quorum-loss.md to find their senders.",
+                                                 (unsigned long long)r->queued));
     if (r->salvaged)
         flow_note(f,
                   json_string("The restore point is damaged. Other copies were used: older versions of objects, other "

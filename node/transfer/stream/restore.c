@@ -17,6 +17,7 @@
 #include "store/domains.h"
 #include "store/hidden.h"
 #include "store/ownership.h"
+#include "store/queue.h"
 #include "store/removed_users.h"
 
 struct restoring {
@@ -251,6 +252,10 @@ static int account_restore(struct restoring *r, const struct store_account *was,
         err_set(r->e, rc, "the backup's metadata of %.*s is corrupt", (int)was->address.n,
                 (const char *)was->address.p);
     r->result->account_made |= r->transfer.activated;
+    if (r->transfer.activated && was->held && !o->retained_domain)
+        r->result->held += was->kept_messages;
+    else if (o->account)
+        r->result->retained = was->kept_messages;
     r->result->unfinished |= !account && r->transfer.load.account && !r->transfer.activated;
     account = r->transfer.load.account;
     account_transfer_close(&r->transfer);
@@ -386,6 +391,13 @@ static int retained_copy_show(struct restoring *r)
     return owner_check(r);
 }
 
+static bool queued_count(void *arg, const struct store_queue_item *i)
+{
+    struct restoring *r = arg;
+    r->result->queued += i->received_ms >= r->o->since_ms && !(i->flags & QUEUE_REPORT);
+    return true;
+}
+
 static int accounts_restore(struct restoring *r, struct services *s)
 {
     struct restore_result *result = r->result;
@@ -424,6 +436,11 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     if (rc == 0 && o->retained_domain)
         rc = retained_copy_show(r);
     rc = rc ? rc : accounts_restore(r, s);
+    struct replication_now now; /* a salvage reads a fenced node's backup, which has another cluster ID */
+    replication_now(s->replication, &now);
+    if (rc == 0 && !o->account && !r->domain.n && o->since_ms != INT64_MIN &&
+        backup_point(r->backup)->cluster_id != now.cluster_id)
+        store_queue_item_each(r->scratch.view, 0, queued_count, r);
     scratch_close(&r->scratch);
     backup_close(&r->backup);
     buf_close(&r->record);

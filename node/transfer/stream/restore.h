@@ -41,6 +41,9 @@ struct restore_result {
     struct load_totals loaded;
     uint64_t lost;     /* messages */
     uint64_t repaired; /* bodies that were missing or corrupt in the cluster */
+    uint64_t retained; /* deleted messages of o->account, which no restore into a running cluster brings back */
+    uint64_t held;     /* the same of re-created users on legal hold */
+    uint64_t queued;   /* in a salvage: messages that entered the backup's queue since since_ms */
     struct losses losses;
     struct unmerged unmerged; /* with retained_domain */
     bool account_made;

@@ -12,6 +12,7 @@ from support.api import Api
 from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
 from support.mailboxes import counts, expunge, message
+from support.mailctl import partly
 from support.restore import key_save, restored_node
 
 REFUSED = 5  # mailctl's exit code
@@ -188,6 +189,27 @@ def full_users(node, folder):
     check(quotas() == before and 1024 in before.values(), f"{quotas()}, and before: {before}")
 
 
+def deleted_mail(node, folder):
+    """It is left out. That is only a remark, unless the user is re-created and was on legal hold."""
+    held, plain = users = "held@quota.example", "plain@quota.example"
+    for user in users:
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+        c = Imap(node, user)
+        c.append("INBOX", message(user))
+        expunge(c, "INBOX")
+        c.logout()
+    node.ctl("user", "hold", held)
+    node.ctl("backup", folder)
+    node.ctl("user", "erase", plain, "--yes")
+    for user in users:
+        said = restore(node, folder, "--user", user)
+        check("deleted messages that were left out: 1." in str(said["notes"]), said)
+    node.ctl("user", "release", held, "--yes")
+    node.ctl("user", "erase", held, "--yes")
+    said = partly(node, "restore", folder, "--user", held)
+    check("on legal hold that were left out: 1." in str(said["incomplete"]), said)
+
+
 def by_source(cluster, folder):
     """`user restore`, which the API offers, reads only recorded backups and fills only the account that had the mail."""
     node, other = cluster.nodes[:2]
@@ -252,6 +274,7 @@ def run(t):
     with_undelete(node, folder, users[1])
     reused_address(node, folder, *users[2:])
     full_users(node, folder + "-full")
+    deleted_mail(node, folder + "-deleted")
     by_source(cluster, folder + "-source")
     cluster.verify()
     other_cluster(t, folder, key_file, users[0])

@@ -5,7 +5,10 @@ import shutil
 import subprocess
 
 from support.cluster import Failure, check, wait_for
+from support.mailctl import partly, queue
 from support.restore import restore
+from support.sink import Behaviour, Sink
+from support.submit import Submit, message
 
 FENCED = "given up as lost"
 
@@ -21,6 +24,10 @@ def restore_on(node, backup):
 def run(t):
     cluster, backup = t.cluster(), t.folder("backup")
     first, *old = cluster.nodes
+    sink = Sink("later.example", behaviour=Behaviour(rcpt="451 4.7.1 later"))
+    t.cleanups.append(sink.end)
+    first.ctl("settings", "set", "queue.hosts", f"later.example 127.0.0.1:{sink.port}")
+    user, = cluster.add_users(1)
     first.ctl("backup", backup, "--plain")
 
     def serve(domain):
@@ -34,6 +41,11 @@ def run(t):
     old[0].stop()
     old[0].start()
     serve("restarted.example")
+    wait_for(old[0].ready, 60, "the restarted node does not serve")
+    s = Submit(old[0], user)
+    s.send(user, ["dan@later.example"], message("stranded", user, "dan@later.example"))
+    s.close()
+    serve("queued.example")
     check(not any(FENCED in node.log_text() for node in old), "a rehearsal has fenced a node")
     t.say("a rehearsal at a member's address fences no node")
 
@@ -57,3 +69,12 @@ def run(t):
     r = subprocess.run([f"{cluster.build}/maild", "join", "--check", "--config", old[0].conf], input=token, text=True, capture_output=True)
     check(r.returncode == 1 and "without this node" in r.stdout + r.stderr, f"a fenced node passes for a member: {r}")
     t.say("the old nodes stay fenced")
+
+    salvaged = t.folder("salvaged")
+    old[0].ctl("backup", "run", salvaged, "--plain")
+    first.start()
+    wait_for(first.ready, 60, "the restored node does not serve")
+    said = partly(first, "backup", "restore", salvaged, "--since", "2020-01-01 00:00 UTC", "--yes")
+    check("Queued messages that were left out: 1." in str(said["incomplete"]) and not queue(first), said)
+    first.ctl("backup", "restore", salvaged, "--since", "2099-01-01 00:00 UTC", "--yes")
+    t.say("a salvage counts the queued mail that only the fenced node has")
