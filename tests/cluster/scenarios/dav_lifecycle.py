@@ -55,8 +55,9 @@ def quota_and_undelete(node, ann, work):
         ann.delete(ann.contacts + "c.vcf").ok()
     listed = ask(node, "undelete", "list", ANN, "--only", "contacts")["items"]
     check([item["title"] for item in listed] == ["Carol", "Caroline"], listed)
-    for option in ("--only", "mail"), ("--mailbox", "INBOX"), ("--until", "2020-01-01"), ("--uid", "none"):
+    for option in ("--only", "mail"), ("--mailbox", "INBOX"), ("--until", "2020-01-01"):
         check(ask(node, "undelete", ANN, *option)["item_count"] == 0, option)
+    fails(node, "no deleted event", "undelete", ANN, "--uid", "none")
     check(ask(node, "undelete", ANN, "--uid", "w1", "--dry-run")["item_count"] == 1 and work not in collections(ann), "--dry-run")
     fails(node, "cannot be combined", "undelete", ANN, "--uid", "c", "--to", "INBOX")
     fails(node, "over quota", "undelete", ANN)

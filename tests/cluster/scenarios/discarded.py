@@ -149,8 +149,10 @@ def purged(w):
     undo = ask(w.node, "mail", "purge", "--user", di, "--subject", "phish", "--yes")["undo"]
     equal(w.retained(di), {"letter": "deleted", "phish": "purged", "phish deleted": "purged", "phish drop": "purged"})
     equal(w.seen_by(di), ["letter"])
-    for options in (), ("--discarded",), ("--message", "<phish@submit>"):
+    for options in (), ("--discarded",):
         w.ctl("undelete", di, *options)
+    r = w.ctl("undelete", di, "--message", "<phish@submit>", ok=False)
+    check(r.returncode == 1 and "was purged" in r.stderr, f"undelete of a purged message: {r}")
     said = w.ctl("backup", "restore", w.backups, "--user", di).stdout
     equal(w.inbox(di), ["letter"])
     check("Purged messages that were left out: 1" in said, said)

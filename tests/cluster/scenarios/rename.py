@@ -234,7 +234,8 @@ def domain_rename(w):
     w.has(f"u0@{NEW}", ["policy"], "Junk")
     w.ctl("user", "remove", f"u2@{NEW}", "--yes")
     for made in True, False:
-        check(ask(w, "restore", backup, "--user", f"u2@{NEW}", "--into-new-account")["account_made"] == made, "restore by the domain's new name")
+        check(ask(w, "restore", backup, "--user", f"u2@{NEW}", "--into-new-account")["account_made"] == made,
+              "restore by the domain's new name")
     check(ask(w, "user", "show", f"u2@{NEW}")["address"] == f"u2@{NEW}", "the restored user has the old domain")
     keys_publish(w, NEW)
     for domain in NEW, DOMAIN:
