@@ -459,7 +459,6 @@ static void purge_report(const struct purge *p, json_t *data)
 {
     struct buf undo = {0};
     json_object_set_new(data, "waiting_copies", json_integer((json_int_t)p->scan.waiting));
-    mail_scan_waiting_note(&p->scan, json_object_get(data, "notes"));
     group_report(data, "held", &p->held,
                  "On legal hold, so purged mail leaves their mailboxes but stays recoverable until the hold ends: ");
     group_report(data, "unretained", &p->unretained,
@@ -632,6 +631,7 @@ static void reach_set(struct purge *p, struct store_view *v)
         p->id = purge_id_new(p->call);
     else if (p->kind == PURGE_MATCHING)
         p->scan.range.last_index = p->first_index - 1; /* no mark tells its own deletions */
+    p->scan.matches_waiting = p->kind == PURGE_MATCHING;
     p->scan.source = p->kind == PURGE_UNDO ? MAIL_RESTORABLE : is_by_content ? MAIL_ALSO_DELETED : MAIL_IN_MAILBOXES;
     p->with_events = store_view_format(v) >= STORE_FORMAT_WITHDRAWAL &&
                      (is_by_content || admin_arg_given(&p->call->request, "purge"));

@@ -28,6 +28,7 @@ enum {
     BODY_PIECE = 256 * 1024,
     TEXT_STEP_MS = 10,
     PAUSES_MAX = 2000, /* of that length each, in one scan */
+    WAITING_NAMED_MAX = 20,
     DAY_MS = 24 * 3600 * 1000,
 };
 
@@ -375,29 +376,56 @@ static void accounts_confine(struct mail_scan *s, struct store_view *v)
 
 static bool account_enter(struct walk *w, uint64_t account)
 {
-    const struct mail_scan *s = w->scan;
+    struct mail_scan *s = w->scan;
     w->rows++;
-    if (store_account_get(w->view, account, &w->account) ||
-        (s->principal && !access_manages(w->view, s->principal, &w->account)))
+    if (store_account_get(w->view, account, &w->account))
         return false;
-    struct slice address = w->account.address;
     /* Either name may be an alias: during a rename, some users still have the old one. */
-    return !s->domain || slice_eq(store_domain_primary(w->view, slice_from(address, slice_find(address, '@') + 1)),
-                                  store_domain_primary(w->view, slice_str(s->domain)));
+    if (s->domain && !slice_eq(store_domain_primary(w->view, address_domain(w->account.address)),
+                               store_domain_primary(w->view, slice_str(s->domain))))
+        return false;
+    const bool is_managed = !s->principal || access_manages(w->view, s->principal, &w->account);
+    if (!is_managed && account == s->position.account) /* not for its waiting copies */
+        s->protected += access_reaches(w->view, s->principal, w->account.address);
+    return is_managed;
 }
 
 /* Excess copies do not count: they only wait for their bounce. */
+static bool destination_enter(struct walk *w, struct slice destination)
+{
+    const struct mail_scan *s = w->scan;
+    char name[WAITING_DESTINATION_SIZE];
+    uint64_t account = waiting_account(destination);
+    return slice_eq(destination, waiting_destination(account, false, name)) &&
+           (!s->accounts || bsearch(&account, s->accounts, s->account_n, sizeof account, by_id_ascending)) &&
+           account_enter(w, account);
+}
+
 static bool waiting_count(void *arg, const struct store_queue_destination *d)
 {
     struct walk *w = arg;
-    struct mail_scan *s = w->scan;
-    char name[WAITING_DESTINATION_SIZE];
-    uint64_t account = waiting_account(d->name);
-    if (slice_eq(d->name, waiting_destination(account, false, name)) &&
-        (!s->accounts || bsearch(&account, s->accounts, s->account_n, sizeof account, by_id_ascending)) &&
-        account_enter(w, account))
-        s->waiting += d->waiting + d->held + d->leased;
+    if (destination_enter(w, d->name))
+        w->scan->waiting += d->waiting + d->held + d->leased;
     return true;
+}
+
+static bool waiting_visit(void *arg, const struct store_queue_item *i)
+{
+    struct walk *w = arg;
+    struct store_queue_leg leg;
+    struct store_content content;
+    struct store_mailbox m;
+    w->rows++;
+    w->scan->queue_position = i->id;
+    if (!(i->flags & QUEUE_LOCAL) || store_queue_leg(w->view, i->id, 1, &leg) ||
+        !destination_enter(w, leg.destination) || store_content_get(w->view, &i->hash, &content))
+        return !walk_is_full(w);
+    w->mailbox = store_mailbox_get(w->view, i->place.mailbox, &m) == 0 ? m.name : SLICE_LITERAL("INBOX");
+    if (mailbox_is_wanted(w->scan, w->mailbox) && examine(w, content.email_id, i->place.internal_ms, i->size)) {
+        w->scan->hit[w->scan->candidate_n - 1].hash = i->hash;
+        w->scan->hit[w->scan->candidate_n - 1].queue_item = i->id;
+    }
+    return !walk_is_full(w);
 }
 
 /* One step of the lookup in the account's index. False: this walk is over. */
@@ -434,7 +462,13 @@ static int candidates_find(struct mail_scan *s)
     if (!s->matcher)
         s->matcher = matcher_new(s);
     s->begun = true;
-    while (!s->walk_done && !walk_is_full(&w)) {
+    /* The queue comes first, so that a copy that is delivered meanwhile is found in its mailbox. */
+    s->in_queue = s->matches_waiting && s->waiting && !s->queue_done;
+    if (s->in_queue) {
+        store_queue_item_each(w.view, s->queue_position, waiting_visit, &w);
+        s->queue_done = !walk_is_full(&w);
+    }
+    while (!s->in_queue && !s->walk_done && !walk_is_full(&w)) {
         if (s->account_done || s->position.account == 0)
             s->position = (struct mail_position){.account = account_next(&w)};
         s->walk_done = s->position.account == 0;
@@ -518,7 +552,7 @@ static int candidates_filter(struct mail_scan *s)
             text_begin(s, h);
         enum search_verdict v = search_look_verdict(&s->matcher->look);
         s->is_reading &= v == SEARCH_UNKNOWN;
-        if (v == SEARCH_YES)
+        if (v == SEARCH_YES || (s->in_queue && v == SEARCH_UNKNOWN && !s->is_reading))
             s->hit[s->kept_n++] = *h;
         s->next += !s->is_reading;
     }
@@ -539,7 +573,10 @@ int mail_scan_step(struct mail_scan *s)
     else if (rc == 0)
         rc = candidates_filter(s);
     if (rc == 0 && s->next == s->candidate_n) {
-        s->hit_n = s->kept_n;
+        for (unsigned i = 0; s->in_queue && i < s->kept_n; i++)
+            if (s->waiting_matched++ < WAITING_NAMED_MAX)
+                buf_printf(&s->waiting_ids, " %llu", (unsigned long long)s->hit[i].queue_item);
+        s->hit_n = s->in_queue ? 0 : s->kept_n;
         s->done = s->walk_done;
     }
     return s->range_read.state == BODY_RANGE_WANTED ? 0 : rc;
@@ -561,4 +598,5 @@ void mail_scan_close(struct mail_scan *s)
     mem_free(s->mailboxes.id);
     mem_free(s->accounts);
     mem_free(s->domain);
+    buf_close(&s->waiting_ids);
 }

@@ -26,6 +26,7 @@ struct mail_hit {
     int64_t received_ms;
     struct store_kept retained; /* all zero for a message in a mailbox */
     bool in_junk;
+    uint64_t queue_item; /* private: of a waiting copy */
     struct search_known known;
 };
 
@@ -51,8 +52,9 @@ struct mail_scan {
     struct mail_query query;           /* prepared */
     uint64_t *accounts;                /* ascending, on the heap, and the scan's from then on; NULL: all */
     size_t account_n;
-    char *domain;   /* canonical, on the heap like accounts; NULL: all */
-    bool junk_only; /* only mailboxes with the special use \Junk */
+    char *domain;         /* canonical, on the heap like accounts; NULL: all */
+    bool junk_only;       /* only mailboxes with the special use \Junk */
+    bool matches_waiting; /* also examine the copies that wait in the queue; they are counted, and are never hits */
     enum mail_source source;
     uint64_t purge;
     struct retained_range range; /* mail_scan_from_call leaves it wide open */
@@ -65,18 +67,21 @@ struct mail_scan {
     bool done;
     /* Totals. */
     uint64_t examined, examined_bytes;
-    uint64_t arrived;       /* left out by range.only_deleted_here */
-    uint64_t unreadable;    /* bodies that no reachable node has */
-    uint64_t unsettled;     /* accounts with a deleted mailbox whose messages are not listed as retained yet */
-    uint64_t without_links; /* messages whose links the index lacks */
-    uint64_t blocked;       /* messages that were not searched, because they have crashed a node */
-    uint64_t
-        waiting; /* copies in the queue for the accounts (store/waiting.h), at the first step; they are not examined */
+    uint64_t arrived;         /* left out by range.only_deleted_here */
+    uint64_t unreadable;      /* bodies that no reachable node has */
+    uint64_t unsettled;       /* accounts with a deleted mailbox whose messages are not listed as retained yet */
+    uint64_t without_links;   /* messages whose links the index lacks */
+    uint64_t blocked;         /* messages that were not searched, because they have crashed a node */
+    uint64_t protected;       /* accounts in the principal's domains that it does not manage */
+    uint64_t waiting;         /* copies in the queue for the accounts (store/waiting.h), at the first step */
+    uint64_t waiting_matched; /* of those, the ones that match or cannot be read */
+    struct buf waiting_ids;   /* the first of their ids, each after a space */
 
     /* Private. hit[next .. candidate_n) wait for the text search. */
     unsigned next, candidate_n, kept_n, filtered, pauses;
     struct arena arena;
-    bool begun, account_done, walk_done;
+    bool begun, account_done, walk_done, in_queue, queue_done;
+    uint64_t queue_position;
     struct mail_scan_mailboxes {
         uint64_t account, *id;
         size_t n, cap;

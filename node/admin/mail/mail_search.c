@@ -95,8 +95,12 @@ static json_t *page_make(const struct search *s)
     if (!s->scan.junk_only)
         json_object_set_new(data, "waiting_copies", json_integer((json_int_t)s->scan.waiting));
     mail_scan_gaps_report(&s->scan, data);
-    if (!s->has_more || s->shown >= s->limit) /* the last page */
-        mail_scan_waiting_note(&s->scan, notes);
+    if (s->scan.waiting && (!s->has_more || s->shown >= s->limit)) /* the last page */
+        admin_note(data,
+                   json_sprintf("Warning: copies that wait in the queue for full mailboxes were not examined, and "
+                                "will be delivered later: %llu. Find them with mailctl queue list, and delete "
+                                "them with mailctl queue cancel.",
+                                (unsigned long long)s->scan.waiting));
     if (s->has_more && s->shown >= s->limit)
         json_array_append_new(notes, json_string("More messages match: raise or omit --limit."));
     else if (s->has_more)

@@ -131,13 +131,14 @@ void mail_scan_gaps_report(const struct mail_scan *s, json_t *data)
                "See mailctl crash list");
     gap_report(data, s->unsettled, "Users with a folder that was not searched, because it is being deleted",
                "Try again in a minute");
-}
-
-void mail_scan_waiting_note(const struct mail_scan *s, json_t *notes)
-{
-    if (s->waiting)
-        json_array_append_new(notes, json_sprintf("Warning: copies that wait in the queue for full mailboxes were not "
-                                                  "examined, and will be delivered later: %llu. Find them with mailctl "
-                                                  "queue list, and delete them with mailctl queue cancel.",
-                                                  (unsigned long long)s->waiting));
+    if (!s->junk_only && s->source != MAIL_RESTORABLE)
+        gap_report(data, s->protected,
+                   "Accounts that were not searched, because your role does not manage their holders",
+                   "Ask an administrator to repeat this for them");
+    if (s->waiting_matched)
+        admin_incomplete(
+            data, json_sprintf("Copies that match or cannot be read, and wait in the queue for full mailboxes: %llu. "
+                               "They will be delivered unless you run mailctl queue cancel%.*s. Then repeat the purge.",
+                               (unsigned long long)s->waiting_matched, (int)buf_len(&s->waiting_ids),
+                               (const char *)buf_slice(&s->waiting_ids).p));
 }

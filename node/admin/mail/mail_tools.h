@@ -15,7 +15,5 @@ json_t *mail_from_address(struct slice summary);
 void mail_scan_progress(struct admin_call *c, const struct mail_scan *s, const char *what, int64_t *reported_ms);
 /* Marks the result as partly done if the scan could not search some messages. */
 void mail_scan_gaps_report(const struct mail_scan *s, json_t *data);
-/* Adds a warning if copies wait in the queue for the scan's accounts. */
-void mail_scan_waiting_note(const struct mail_scan *s, json_t *notes);
 
 #endif

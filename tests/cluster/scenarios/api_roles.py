@@ -292,7 +292,7 @@ def lists(w):
             ("alias list", {}, "own-member"), ("share list", {}, VICTIM), ("share list", {"address": ANN}, VICTIM),
             ("sender list", {}, "own.far.example"), ("sieve list", {}, ANN), ("sieve forwards", {}, "own@far.example"),
             ("role list", {}, "helpdesk-confined"), ("session list", {}, ANN), ("directory status", {}, "directories"),
-            ("queue list", {}, "own-friend"), ("queue list", {"domain": "far.example"}, "own-member"), ("mail search", {}, "both"),
+            ("queue list", {}, "own-friend"), ("queue list", {"domain": "far.example"}, "own-member"),
             ("trace", {"what": ["far.example"]}, "own-member"), ("trace", {"what": ["<both@submit>"]}, "delivered"),
             ("trace", {"what": ["<lists@submit>"]}, "own-member"), ("trace", {"what": [ANN]}, "own-friend"),
             ("trace", {"what": ["<to-their-list@submit>"]}, "received"), ("trace", {"what": ["<forged@submit>"]}, "No matching"),
@@ -302,9 +302,16 @@ def lists(w):
         check(MARKER in json.dumps(list(w.admin.pages(operation, **args))), f"{operation} {args}: nothing was planted")
     queue, sessions = w.boss.call("queue list"), w.boss.call("session list")
     check(queue["matched"] == len(queue["queue"]) == 2 and sessions["total"] == len(sessions["sessions"]), f"{queue} {sessions}")
-    check({row["user"] for row in w.boss.call("mail search", subject="both")["mail"]} == {ANN}, "an administrator's mail is searched")
+    found = w.boss.partly("mail search", subject="both")
+    check({row["user"] for row in found["mail"]} == {ANN}, "an administrator's mail is searched")
+    purged = w.boss.partly("mail purge", subject="matches nothing")
+    check(found["incomplete"] == purged["incomplete"] and "Ask an administrator" in found["incomplete"][0], f"{found} {purged}")
+    for cursor in {}, {"after": "1 0 0 0"}:
+        seen = json.dumps(w.boss.partly("mail search", **cursor))
+        check("both" in seen and MARKER not in seen and not re.search(rf"(?<!list@){PUBLIC}", seen), f"mail search {cursor}: {seen}")
+    check(MARKER in json.dumps(list(w.admin.pages("mail search"))), "mail search: nothing was planted")
     for operation, after in (("user list", f"a@{OTHER}"), ("alias list", f"a@{OTHER}"), ("domain list", "a"), ("share list", "0.0"),
-                             ("sieve list", "a0"), ("sender list", json.dumps([2, 0, OTHER, ""])), ("mail search", "1 0 0 0")):
+                             ("sieve list", "a0"), ("sender list", json.dumps([2, 0, OTHER, ""]))):
         check(MARKER not in json.dumps(w.boss.call(operation, after=after)), f"{operation} follows a cursor into the other domain")
 
 

@@ -178,7 +178,7 @@ def domain_administrator(node):
         node.ctl("user", "hold", user)
         Imap(node, user, ask(node, "user", "app-password", "add", user)["password"]).append("INBOX", b"Subject: evidence\r\n\r\ntext\r\n")
     check([api.call("user show", address=user)["held"] for user in (boss, team)] == [False, True], "the own legal hold is shown")
-    preview = api.call("mail purge", subject="evidence", dry_run=True)
+    preview = api.partly("mail purge", subject="evidence", dry_run=True)  # it skips the administrator
     check(preview["messages"] == 2 and team in json.dumps(preview["held"]) and boss not in json.dumps(preview), preview)
     for user in boss, "chief@own.example":
         node.ctl("role", "revoke", user)

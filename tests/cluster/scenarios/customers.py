@@ -94,10 +94,16 @@ def waiting_copies(w):
     w.send("phishing", "sam@spf.example", "all@b.example")
     queued(w, 3)
     a, b = staff(w, "a.example"), staff(w, "b.example")
-    for operation in "mail search", "mail purge":
-        for api, scope, n in (a, {}, 3), (a, {"user": [ANN]}, 1), (b, {}, 0):
-            said = api.call(operation, subject="phishing", **scope)
-            check(said["waiting_copies"] == n and any("queue cancel" in note for note in said.get("notes", [])) == (n > 0), said)
+    for api, scope, n in (a, {}, 3), (a, {"user": [ANN]}, 1), (b, {}, 0):
+        said = api.call("mail search", subject="phishing", **scope)
+        check(said["waiting_copies"] == n and any("queue cancel" in note for note in said.get("notes", [])) == (n > 0), said)
+        for criterion in "subject", "text":
+            said = (api.partly if n else api.call)("mail purge", **{criterion: "phishing"}, **scope)
+            named = re.findall(r"\d+", "".join(said.get("incomplete", [])).partition("mailctl queue cancel")[2])
+            check(said["waiting_copies"] == len(named) == n and set(named) <= {str(r["id"]) for r in w.queue()}, said)
+    for unrelated in {"subject": "unrelated"}, {"text": "unrelated"}, {"subject": "phishing", "mailbox": "Sent"}:
+        check(a.call("mail purge", **unrelated)["waiting_copies"] == 3, unrelated)
+    check("queue cancel" in partly(w, "mail", "purge", "--subject", "phishing", "--yes")["incomplete"][0], "mailctl reports success")
 
     w.ctl("user", "remove", leaver, "--yes")
     check(sorted("has room" in r["reply"] for r in w.queue()) == [False, True, True], w.queue())
