@@ -178,7 +178,8 @@ export async function review(domain, reload) {
 /** @type {Step} */
 export const finish = (domain, reload) => destroy({
   title: "Finish the migration?",
-  description: "The cluster fetches late mail once more, and then deletes the credentials and the report. Mail that reaches the old server later stays there.",
+  description: "The cluster fetches late mail once more, and then deletes the credentials and the report. Mail that reaches the old server later stays there. "
+    + "A migration never copies Sieve scripts, mail rules, online archives, calendar sharing, or Microsoft 365's tasks and contact groups: save them before you close the old service.",
   submit: "Finish",
   action: () => call("migration finish", { domain }, { onProgress() {} }), // the event stream keeps proxies from timing out
   done: "Finished the migration.",

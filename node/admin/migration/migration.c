@@ -582,7 +582,9 @@ ADMIN_OPERATION(migration_finish, 1496, finish,
     .examples = "mailctl migration finish example.org\n",
     .args = {MIGRATION_DOMAIN},
     .destroys = NOTHING,
-    .confirm = "Mail that still reaches the source of %s will no longer be fetched. Continue?",
+    .confirm = "Mail that still reaches the source of %s will no longer be fetched. A migration never copies Sieve scripts, "
+               "mail rules, online archives, calendar sharing, or Microsoft 365's tasks and contact groups: "
+               "save them before you close the old service. Continue?",
     .done = "Finished the migration of %s.\n",
     .audit = AUDIT_FIRST,
     .route = {"POST", "/domains/{domain}/migration/finish", "{domain}"},
