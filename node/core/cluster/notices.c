@@ -4,6 +4,7 @@
 #include "node/core/crash/report.h"
 #include "node/core/runtime/address.h"
 #include "node/core/settings/settings.h"
+#include "replication/zone_set.h"
 #include "store/address.h"
 #include "store/dead_targets.h"
 #include "store/hidden.h"
@@ -14,14 +15,14 @@
 #include <stdio.h>
 #include <stdatomic.h>
 
-static bool is_filter_expected(struct store *store)
+static bool setting_is(struct store *store, enum setting_id setting, const char *value)
 {
     struct store_view *v;
     if (store_view_open(store, &v))
         return false;
-    bool expected = !setting_equals(v, SETTING_FILTER_EXPECTED, "no");
+    bool is_equal = setting_equals(v, setting, value);
     store_view_close(&v);
-    return expected;
+    return is_equal;
 }
 
 /* NULL if no node is known to lack a filter. */
@@ -46,6 +47,22 @@ static json_t *no_filter_notice(const struct replication_status *s)
     json_decref(nodes);
     buf_close(&text);
     return notice;
+}
+
+static json_t *zone_missing_notice(const struct replication_status *s, struct store *store, const json_t *zones)
+{
+    struct zone_set voting = {};
+    const char *without = nullptr;
+    for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
+        zone_set_add(&voting, slice_str(m->role == 1 ? m->zone : ""));
+        without = m->role == 1 && !m->zone[0] ? m->name : without;
+    }
+    if (!without || voting.n != 2 || json_get_int(zones, "required") != 1 ||
+        !setting_is(store, SETTING_ACKNOWLEDGE_ZONES, "auto"))
+        return nullptr;
+    return json_pack("{s:s, s:[s], s:s++}", "code", "zone-missing", "nodes", without, "text",
+                     "the two-zone rule is off, because the voter ", without,
+                     " has no zone. Set [node] zone in its maild.conf, and restart it");
 }
 
 /* ---- aliases ---- */
@@ -212,8 +229,9 @@ static json_t *quarantine_notice(struct store *store)
 void notices_add(const struct replication_status *s, struct store *store, json_t *other, json_t *status)
 {
     json_t *notices =
-        json_pack("[o*, o*, o*, o*, o*, o*, o*]", crashes_notice(store), unfinished_restores_notice(store),
-                  quarantine_notice(store), is_filter_expected(store) ? no_filter_notice(s) : NULL,
+        json_pack("[o*, o*, o*, o*, o*, o*, o*, o*]", zone_missing_notice(s, store, json_object_get(status, "zones")),
+                  crashes_notice(store), unfinished_restores_notice(store), quarantine_notice(store),
+                  setting_is(store, SETTING_FILTER_EXPECTED, "no") ? NULL : no_filter_notice(s),
                   addresses_notice(
                       "aliases", aliases_find(store, LEADS_NOWHERE), "alias-leads-nowhere", "aliases that lead nowhere",
                       "Their mail is rejected, but postmaster's goes to the setting postmaster, or else to an "

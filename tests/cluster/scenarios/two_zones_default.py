@@ -26,18 +26,33 @@ def join(first, node, zone):
     return states_cost(invitation), states_cost(joined)
 
 
+def zone_set(node, zone):
+    node.stop()
+    node.configure("node", zone=zone)
+    node.start()
+    node.cluster.wait_well()
+
+
+def without_zone(node):
+    return [name for notice in node.cluster.status(node)["notices"] if notice["code"] == "zone-missing" for name in notice["nodes"]]
+
+
 def deliver(node, name):
     return smtp_outcome(Smtp(node), SENDER, node.cluster.users[0], message(name))
 
 
 def layouts(t):
-    cluster = t.cluster(nodes=2, settings=["node.zone=a"])
+    cluster = t.cluster(nodes=2)
     cluster.add_users(1)
     cluster.machines_add(2)
     first, second, third, fourth = cluster.nodes
+    zone_set(first, "a")
     wait_required([first, second], 1)
     check(join(first, third, "b") == (True, True), "the commands that add a second zone do not state its cost")
+    wait_for(lambda: without_zone(first) == [second.name], 30, "status does not say that the rule is off")
+    zone_set(second, "a")
     wait_required([first, second, third], 2)
+    check(not without_zone(first), "the notice outlasts its cause")
     run = ask(first, "cluster", "restart", "--settle", "0")
     check(run["state"] == "done" and states_cost(run), f"the rolling restart: {run}")
     verdict = third.ctl("node", "ok-to-stop", "--json", ok=False)
