@@ -35,6 +35,7 @@ struct talk {
     json_t *notes;              /* about what was ignored or assumed in the file */
     FILE *passwords;            /* with --server: where generated passwords go */
     size_t skipped;             /* lines, with --skip-invalid */
+    size_t without_address;     /* users that are left out */
     json_t *result;             /* the plan's "withheld" and "incomplete" */
     bool passwords_seen, passwords_failed;
 };
@@ -100,6 +101,7 @@ static bool file_read(struct talk *t, struct buf *text)
     if (rv == 0)
         rv = apply_input_convert(text, &in, &why);
     t->skipped = in.n_skipped;
+    t->without_address = in.n_without_address;
     notes_print(t);
     if (rv != 0) {
         err_set(&error, rv, "%s: %s", path, why.text);
@@ -359,6 +361,11 @@ static enum ctl_exit planned(struct talk *t)
     if (t->skipped > 0)
         admin_incomplete(t->result,
                          json_string("Invalid lines are left out. Correct them, and import the file again."));
+    if (t->without_address > 0)
+        admin_incomplete(t->result,
+                         json_sprintf("Users without a usable address are left out: %zu. Give them an address "
+                                      "or delete their rows, and import the file again.",
+                                      t->without_address));
     char *question = asked ? mem_strdup(asked) : NULL;
     json_t *preview = json_incref(json_object_get(t->answer.data, "preview"));
     bool good = lines_take(t, t->o->json ? NULL : stdout);

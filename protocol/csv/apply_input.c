@@ -224,6 +224,7 @@ int apply_input_convert(struct buf *text, struct apply_input *in, struct err_det
     for (size_t i = 0; i < table.n_notes; i++)
         json_array_append_new(in->notes, json_string(table.notes[i]));
     in->n_skipped = table.n_skipped;
+    in->n_without_address = table.n_without_address;
     json_decref(aliases);
     csv_table_close(&table);
     return rc;

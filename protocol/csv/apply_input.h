@@ -12,7 +12,7 @@ struct apply_input {
     bool skips_invalid;  /* rows of a table are left out instead of being an error */
     struct slice domain; /* completes the names in a passwd file; may be empty */
     json_t *notes;       /* an array that gets a string for each thing that was ignored, assumed or skipped */
-    size_t n_skipped;    /* result */
+    size_t n_skipped, n_without_address; /* result */
 };
 
 /* Converts the output of text_decode in place. Each row stays on its line, so that the node's errors name the lines of

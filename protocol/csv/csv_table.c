@@ -34,6 +34,7 @@ enum remark {
     REMARK_ROUNDED,
     REMARK_DIGEST,
     REMARK_NAME,
+    REMARK_GUEST,
     REMARK_NO_MAILBOX,
     REMARK_DELETED,
     REMARK_ODD_PROXY,
@@ -59,7 +60,8 @@ static const char *const remark_texts[REMARKS] = {
     [REMARK_DIGEST] = ("the password looks like a hexadecimal digest, but was read as plaintext. A digest belongs in a "
                        "\"hash\" column, after a scheme such as {SHA1}"),
     [REMARK_NAME] = "the name was ignored: it is not UTF-8, is longer than 255 bytes, or has invisible characters",
-    [REMARK_NO_MAILBOX] = "skipped as a guest, or a user whose primary address is below onmicrosoft.com",
+    [REMARK_GUEST] = "skipped as a guest",
+    [REMARK_NO_MAILBOX] = "skipped as a user whose primary address is below onmicrosoft.com",
     [REMARK_DELETED] = "skipped as a deleted user",
     [REMARK_ODD_PROXY] = "a proxy address that is not a mail address was ignored",
     [REMARK_EXPIRY] = "the account has an expiry date, so a new user is blocked. See: mailctl user unlock",
@@ -542,8 +544,12 @@ static int row_take(struct reading *r, struct csv_cursor *at)
         remark(r, REMARK_DELETED, r->line);
         return 0;
     }
-    bool has_mailbox = !csv_provider_is_guest(&r->header, &r->record);
-    int rc = has_mailbox ? fields_take(r, &row) : 0;
+    if (csv_provider_is_guest(&r->header, &r->record)) {
+        remark(r, REMARK_GUEST, r->line);
+        return 0;
+    }
+    bool has_mailbox = true;
+    int rc = fields_take(r, &row);
     if (rc == 0 && row.value[CSV_USER])
         has_mailbox = csv_provider_read(&r->header, &r->record, &t->arena, &row);
     if (rc == 0 && has_mailbox && row.odd_block && !row.is_blocked)
@@ -551,6 +557,10 @@ static int row_take(struct reading *r, struct csv_cursor *at)
     if (rc == 0 && !has_mailbox)
         remark(r, REMARK_NO_MAILBOX, r->line);
     if (rc != 0 || !has_mailbox || !has_values(&row)) {
+        struct buf name = {};
+        t->n_without_address +=
+            rc == 0 && (!has_mailbox || (csv_name_read(&r->header, &r->record, &name) && buf_len(&name) > 0));
+        buf_close(&name);
         row_wipe(&row);
         return rc ? csv_table_refuse(t, r->error) : 0;
     }

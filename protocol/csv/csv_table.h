@@ -25,6 +25,7 @@ struct csv_table {
     struct slice domain; /* input: completes the names in a passwd file */
     bool skips_invalid;  /* input: an invalid row is left out, with a note */
     size_t n_skipped;
+    size_t n_without_address; /* users that are left out for lack of a usable address */
     struct arena arena;
     struct csv_row *rows; /* in the order of the file, without exact duplicates; each has a user or an alias */
     size_t n, cap;

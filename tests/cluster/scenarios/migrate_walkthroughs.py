@@ -41,7 +41,8 @@ def login(node, user, password):
 
 def from_provider(node, provider, heading, export, user):
     domain = user.split("@")[1]
-    pathlib.Path("users.csv").write_text(EXPORTS[export].replace("example.org", domain))
+    with_mailboxes = re.sub(r"(?m)^Admin,.*\n", "", EXPORTS[export])  # the manual says to delete the other rows
+    pathlib.Path("users.csv").write_text(with_mailboxes.replace("example.org", domain))
     for name in "app.json", "key.json":
         pathlib.Path(name).write_text(json.dumps(provider.credentials()), encoding="utf-16")
     provider.populate(user, 16)
@@ -50,6 +51,8 @@ def from_provider(node, provider, heading, export, user):
     *steps, finish = commands(heading) + commands("Copy and cut over")
     follow(node, steps, domain, provider.url)
     provider.add(user, "INBOX")
+    asked = node.ctl("migration", "finish", domain, ok=False)
+    check(asked.returncode and "never copies Sieve scripts" in asked.stdout + asked.stderr, asked)
     follow(node, [finish], domain)
     with login(node, user, re.search(re.escape(user) + r"\W(\S+)", pathlib.Path("new-passwords").read_text())[1]) as client:
         wanted = {name.removeprefix("[Gmail]/"): mail for name, mail in provider.expected(user).items()}

@@ -24,19 +24,25 @@ def exports_are_read(t, node):
     said = ""
     for name, text in EXPORTS.items():
         (folder / name).write_text(text.replace("HASH", hashed))
-        result = node.ctl("apply", str(folder / name))
+        result = node.ctl("apply", str(folder / name), ok=False)
+        check(result.returncode == (name == "admin-center.csv"), result)
         said += result.stdout + result.stderr
     users, aliases = declared()
     check(users == dict.fromkeys(("ann", "di", "flo"), "active") | dict.fromkeys(("bob", "cy", "ed", "gus", "hal"), "no-login"), users)
     owners = {"ann.lee": "ann", "r+d": "ann", "robert": "bob", "cyril": "cy"}
     check(aliases == {f"{alias}@example.org": [f"{user}@example.org"] for alias, user in owners.items()}, aliases)
-    check("a@sold.example is ignored" in said and "Line 4 and 1 more: skipped" in said, said)
+    check("a@sold.example is ignored" in said and "Line 4: skipped as a guest" in said and "Line 5: skipped" in said, said)
+    check("without a usable address are left out: 1." in said, said)
+    node.ctl("apply", "-", text=EXPORTS["admin-center.csv"].partition("Admin,")[0] + ",,,,\n")  # a guest and an empty row
+    nameless = node.ctl("user", "import", "-", text="Staff\nname,user\nAnn,ann@example.org\nZoe,\n", ok=False)
+    check(nameless.returncode == 1 and "left out: 1." in nameless.stderr, nameless)
 
     node.ctl("user", "unlock", "gus@example.org")
     node.ctl("user", "lock", "ann@example.org", "--yes")
     before = declared()
     for name in EXPORTS:
-        node.ctl("user", "import", str(folder / name))
+        result = node.ctl("user", "import", str(folder / name), ok=False)
+        check(result.returncode == (name == "admin-center.csv"), result)
     check(declared() == before, "an export changes the state of existing users")
     refused = node.ctl("apply", "-", text=EXPORTS["example.org/shadow"], ok=False)
     check(refused.returncode == 2 and "does not name its domain" in refused.stderr, refused)
