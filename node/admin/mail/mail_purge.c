@@ -658,7 +658,7 @@ static void begin(struct admin_call *c, enum purge_kind kind)
     p->full.named = json_array();
     p->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
     if (!mail_scan_from_call(c, &p->scan) || (kind == PURGE_UNDO && !range_take(p, v)) ||
-        (kind != PURGE_EXPIRED && !criterion_check(p))) {
+        (kind != PURGE_EXPIRED && !criterion_check(p)) || admin_dry_run_ends(c)) {
         purge_free(p);
         return;
     }

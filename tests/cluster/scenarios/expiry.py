@@ -61,6 +61,8 @@ def run(t):
     check(not complaints, f"the clocks agree: {complaints}")
     leader.start()
     node.ctl("expire", "remove", exempt, "Trash")
+    node.ctl("expire", "run", "--user", exempt, "--preview")
+    check(counts(node, exempt) == expected[exempt], "a preview has expired mail")
     check(ask(node, "expire", "run", "--user", exempt)["expired"] == 1, "the cluster's rule does not apply again")
     node.ctl("undelete", exempt)
     check(ask(node, "expire", "run")["expired"] == 0 and counts(node, exempt)["Spam"] == 1, "undeleted mail expires at once")
