@@ -3,6 +3,7 @@
 #include "tests/sim/check.h"
 
 #include "base/buf.h"
+#include "store/dry_run.h"
 #include "tests/sim/script.h"
 
 enum { RESULTS_MAX = ENTRY_COMMANDS_MAX, WHOLE_EVERY_US = 4 * SIM_S };
@@ -51,6 +52,7 @@ struct hook {
     struct model_result *at;
     size_t *offsets;
     unsigned n, cap;
+    struct buf removal; /* a packed command for the next dry run */
 };
 static struct hook hooks[SIM_HOSTS_MAX];
 static int64_t whole_next_us;
@@ -106,6 +108,26 @@ static void entry_again(struct hook *h, uint64_t index, struct slice entry)
                  sim_host_index(sim_host_now()), (unsigned long long)index);
 }
 
+/* Prepares the removal of a user who is being added. Its dry run must leave this replica equal to the others. */
+static int removal_prepare(void *arg, struct slice packed)
+{
+    struct hook *h = arg;
+    Merlion__Command *c = merlion__command__unpack(NULL, packed.n, packed.p);
+    if (c && c->op_case == MERLION__COMMAND__OP_USER_ADD) {
+        Merlion__UserRemove remove = MERLION__USER_REMOVE__INIT;
+        Merlion__Command removal = MERLION__COMMAND__INIT;
+        uint8_t bytes[1024];
+        remove.address = c->user_add->address;
+        removal.op_case = MERLION__COMMAND__OP_USER_REMOVE;
+        removal.user_remove = &remove;
+        ENSURE(merlion__command__get_packed_size(&removal) <= sizeof bytes);
+        buf_clear(&h->removal);
+        buf_append(&h->removal, bytes, merlion__command__pack(&removal, bytes));
+    }
+    merlion__command__free_unpacked(c, NULL);
+    return 0;
+}
+
 int __wrap_store_apply(struct store *s, uint64_t index, uint64_t term, struct slice entry)
 {
     struct hook *h = hook_now();
@@ -116,6 +138,8 @@ int __wrap_store_apply(struct store *s, uint64_t index, uint64_t term, struct sl
     int rc = __real_store_apply(s, index, term, entry);
     if (rc != 0 || index <= before.index)
         return rc;
+    if (plan.removal && h == hooks)
+        entry_each(entry, removal_prepare, h);
     if (index > model.frontier)
         entry_first(h, index, term, entry);
     else
@@ -168,8 +192,18 @@ static void position_check(struct store *s, bool whole)
 int __wrap_store_batch_commit(struct store *s)
 {
     int rc = __real_store_batch_commit(s);
+    struct hook *h = hook_now();
     if (rc == 0 && !check_ended)
         position_check(s, false);
+    if (rc == 0 && !check_ended && buf_len(&h->removal) > 0) {
+        struct bytes *result = NULL;
+        struct buf removal = h->removal;
+        h->removal = (struct buf){0};
+        if (store_dry_run(s, buf_slice(&removal), &result) == 0)
+            sim_counts.checks++;
+        bytes_unref(&result);
+        buf_close(&removal);
+    }
     return rc;
 }
 

@@ -284,6 +284,7 @@ MUTANTS = {
                                        "dormant_wake(s, address, targets.n ? NULL : &targets)")],
     # Format 8: removed users are kept (plan.removal).
     "removed-user-expires-at-once": [("store/apply/removed_users.c", "first.removed_ms <= until_ms", "until_ms")],
+    "dry-run-is-committed": [("store/apply/apply.c", "r));\n    store_batch_abort(s);", "r));\n    s->index--;\n    store_batch_commit(s);")],
     "removed-user-is-kept-in-any-format": [("store/apply/removed_users.c", "STORE_FORMAT_SAFE_DEFAULTS && retention_ms", "1 && retention_ms")],
     # Format 8: the references to removed domains and domain aliases (plan.rename), and the dates of scripts (plan.sieve).
     "removed-domain-stays-a-target": [("store/apply/op_domain.c", "removal_domain_begin(s, name,", "(void)(s, name,")],
