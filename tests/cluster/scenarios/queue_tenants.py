@@ -251,7 +251,7 @@ def before_finalize(t, w):
     w.ctl("queue", "cancel", "--all", "--yes", ok=False)
     w.set("queue.routes", f"* host=127.0.0.1:{w.remote.port} tls=none")
     w.set("queue.srs", "auto")
-    w.domain("a.example")  # with its postmaster
+    postmaster = w.domain("a.example")
     w.domain("bank.example")
     w.ctl("user", "forward", w.user(ANN), "client@far.example")
     forwarded(w, SRS, BOSS, ANN)
@@ -262,13 +262,13 @@ def before_finalize(t, w):
     ann = jmap_sending.User(w.node, ANN)
     w.delayed = w.queue
     _, item = jmap_sending.World.held(w, ann, "client@far.example")
-    later = jmap_sending.envelope(ANN, BOSS, HOLDFOR="7200")
+    name, later = ann.name, jmap_sending.envelope(ANN, BOSS, HOLDFOR="7200")
     errors = [ann.send(f"To: {BOSS}", text=("x" * 98 + "\r\n") * 4000, envelope=later).get("type") for _ in range(2)]
     check(errors == [None, "overQuota"], f"two scheduled messages of which one fits: {errors}")
     w.ctl("user", "remove", ANN, "--yes")
     w.ctl("queue", "release", item)
-    wait_for(lambda: [row["state"] for row in w.queue() if str(row["id"]) == str(item)] == ["held"], 60,
-             "a removed user's scheduled message is not held", every=0.3)
+    bounces = wait_for(lambda: jmap_sending.World.mail(w, postmaster, name), 60, "the postmaster is not told", every=0.3)
+    check(b"removed or locked" in bounces[0], f"a removed user's scheduled message: {bounces}")
 
 
 def run(t):

@@ -277,7 +277,9 @@ static void usage_errors(void **state)
         {"user list --dry-run", 2, "mailctl: user list: unknown option --dry-run\n"},
         {"--version", 0, ""},
         {"settings set deleted.days 3", 2,
-         "mailctl: settings set: Mail that was deleted more than 3 days ago will be permanently purged now. Continue?"},
+         "mailctl: settings set: It deletes older mail or records if the setting is a retention period and gets "
+         "shorter. That cannot be undone. Mail that was deleted more than 3 days ago will be permanently purged now. "
+         "Continue?"},
         {"fly --help", 2, "mailctl: no such command: fly\n"},
     };
     struct run *r = malloc(sizeof(*r));
