@@ -1,6 +1,7 @@
 /* Runs check passes of a migration on this node, without recording them. Main loop. */
 #include "node/admin/migration/probe.h"
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "node/admin/migration/users.h"
 #include "node/admin/refusal.h"
@@ -8,6 +9,8 @@
 
 /* Some users may have no mailbox at the source, but many failed logins could get the node blocked there. */
 static constexpr size_t LOGINS_MAX = 5;
+/* Dovecot closes the connection if a master user names an unknown one. Only a source that also takes this long counts as down at once. */
+static constexpr int64_t DOWN_MS = 10000;
 static constexpr unsigned POLL_MS = 100;
 
 /* The user's state after the pass, with the "address" at the source, as from admin_own. nullptr: the call has failed. */
@@ -52,6 +55,7 @@ bool migration_probe(struct admin_call *c, const json_t *job, const json_t *sele
         json_object_update_new(trial, json_pack("{s:[s], s:[]}", "exclude", "*", "groupware"));
     const size_t n = json_array_size(logins);
     for (size_t i = 0; i < n; i++) {
+        const int64_t began_ms = clock_steady_ms();
         const json_t *user = pass_run(c, trial, (uint64_t)json_integer_value(json_array_get(logins, i)), i);
         if (!user)
             return false;
@@ -59,7 +63,8 @@ bool migration_probe(struct admin_call *c, const json_t *job, const json_t *sele
         const bool is_down = strcmp(code, "unavailable") == 0, is_last = i + 1 == n;
         if (!code[0] && (is_last || !checks_all))
             return true;
-        if (code[0] && (is_last || checks_all || is_down || i + 1 == LOGINS_MAX)) {
+        const bool has_timed_out = is_down && clock_steady_ms() - began_ms > DOWN_MS;
+        if (code[0] && (is_last || checks_all || has_timed_out || i + 1 == LOGINS_MAX)) {
             admin_fail(c, is_down ? ERR_UNAVAILABLE : ERR_INVALID,
                        "nothing was changed. Check the source and its credentials, or select other users with --user",
                        "the test of the source failed for %s: %s", json_get_text(user, "address"),

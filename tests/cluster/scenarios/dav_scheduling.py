@@ -187,7 +187,7 @@ def reused_addresses(o):
     o.ctl("domain", "rename", "example.com", "example.edu", "--no-alias", "--yes")
     new, guest, room = (address.replace(".com", ".edu") for address in (new, guest, room))
     answer_and_move(new, guest, "TENTATIVE", 11)
-    o.ctl("user", "remove", new, "--yes")
+    o.ctl("user", "erase", new, "--yes")
     o.ctl("calendar", "share", room, guest)
     reader = Person(o.node, guest)
     (shared,) = [href for href in reader.propfind(reader.calendars, "D:owner", depth=1) if href.endswith("~default/")]

@@ -209,6 +209,8 @@ def self_tests(t, mail, milter):
     mail.cluster.wait_well()
     wait_for(lambda: "milter" not in findings() and "scanner" not in findings() and "spam-test" not in findings(), 60, findings)
     check((len(mail.found("INBOX")), len(mail.found("Junk"))) == before, "a test pattern has reached a mailbox")
+    # After three missed patterns the milter counts as down, until the next probe.
+    wait_for(lambda: "550" in mail.unique("virus"), 30, "the milter is not asked again")
     t.say("filters that let their test pattern pass are reported, and on_failure decides")
 
 
