@@ -9,7 +9,7 @@
 
 /* Some users may have no mailbox at the source, but many failed logins could get the node blocked there. */
 static constexpr size_t LOGINS_MAX = 5;
-/* Dovecot closes the connection if a master user names an unknown one. Only a source that also takes this long counts as down at once. */
+/* Dovecot can close the connection if a master login names an unknown user. So only a failure that takes this long ends the test. */
 static constexpr int64_t DOWN_MS = 10000;
 static constexpr unsigned POLL_MS = 100;
 

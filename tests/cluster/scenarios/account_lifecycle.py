@@ -10,7 +10,7 @@ from support.account_parts import BOB, BOSS, DOMAIN, FILLED, User, interrupt, pa
 from support.cluster import PASSWORD, TOP, check, wait_for
 from support.mail import Imap
 from support.mailboxes import counts
-from support.mailctl import fails
+from support.mailctl import fails, outcome
 from support.sessions import refused
 from support.smtp import rcpt_code
 from support.users import shown, user_add
@@ -102,7 +102,8 @@ def crossings(t, cluster, folder):
         node.kill()
     node.start()
     cluster.wait_well()
-    node.ctl("restore", folder)
+    missing = outcome(node, "restore", folder).get("incomplete", [])  # unless the first run has re-created the users on hold
+    check(all("on legal hold" in sentence for sentence in missing), missing)
     for u, expected in zip(users, standings):
         check(standing(u) == expected, f"{u.events}: restored as {standing(u)}, and was {expected}")
         reopen(u)

@@ -136,7 +136,7 @@ def preflight(a, b, folder):
             f"alias add both@stays.example bob@{ALIAS}", f"user forward {BOSS} {OUTSIDER}", f"settings set journal.to {BOSS}")
     run_all(b, "settings set deleted.days 3", "expire set cluster Junk 30", "token add billing")
     a.ctl("backup", folder, "--plain")
-    run_all(a, f"user remove {GONE}")
+    run_all(a, f"user erase {GONE}")
     account_parts.interrupt(a, folder, GONE)
     expected = {("loss", "share", INFO), ("loss", "role", BOSS), ("loss", "role", OUTSIDER), ("note", "alias", "both@stays.example"),
                 ("note", "forward", BOSS), ("loss", "journal", "cluster"), ("loss", "setting", "journal.to"),
