@@ -11,7 +11,9 @@
 #include "node/groupware/calendar/child.h"
 #include "node/groupware/calendar/zone_names.h"
 #include "node/mailbox/mailstore/mailstore.h"
+#include "replication/dry_run.h"
 #include "replication/identity/seal.h"
+#include "store/dry_run.h"
 #include "tests/fuzz/fuzz_folder.h"
 
 #include <argon2.h>
@@ -137,6 +139,14 @@ REPLACE(void, replication_propose, struct replication *r, struct propose *p)
         command_apply(p);
     if (p->status == 0 && (p->status = fault_take(&fuzz_faults.result)))
         bytes_unref(&p->result);
+    task_post(p->home, &p->task);
+}
+
+REPLACE(void, replication_dry_run, struct replication *r, struct propose *p)
+{
+    pthread_mutex_lock(&apply_lock);
+    p->status = store_dry_run(node->services.store, p->command, &p->result);
+    pthread_mutex_unlock(&apply_lock);
     task_post(p->home, &p->task);
 }
 

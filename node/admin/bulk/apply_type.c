@@ -186,10 +186,11 @@ void apply_types_plan(struct apply *a, struct store_view *v)
 
 void apply_types_prune(struct apply *a, struct store_view *v)
 {
-    const struct apply_line *lines = (const struct apply_line *)buf_slice(&a->lines).p;
+    const struct slice all = buf_slice(&a->lines);
+    const struct apply_line *lines = (const struct apply_line *)all.p;
     for (size_t t = 0; t < TYPE_N; t++) {
         bool is_described = a->prunes_all;
-        for (size_t i = 0; i < buf_len(&a->lines) / sizeof *lines; i++)
+        for (size_t i = 0; lines && i < all.n / sizeof *lines; i++)
             is_described |= lines[i].type == types[t];
         if (is_described && types[t]->prune)
             types[t]->prune(a, v);
