@@ -138,7 +138,7 @@ int __wrap_store_apply(struct store *s, uint64_t index, uint64_t term, struct sl
     int rc = __real_store_apply(s, index, term, entry);
     if (rc != 0 || index <= before.index)
         return rc;
-    if (plan.removal && h == hooks)
+    if (plan.removal && h == &hooks[1])
         entry_each(entry, removal_prepare, h);
     if (index > model.frontier)
         entry_first(h, index, term, entry);

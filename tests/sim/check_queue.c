@@ -213,19 +213,29 @@ static bool is_of_locked_user(const struct leg *l)
     return a && a->locked;
 }
 
-/* A locked user's message, which has one leg here, is held if its turn comes before the lease is full. */
-static void locked_hold(const Merlion__QueueWant *want)
+static bool is_before(const struct leg *a, const struct leg *b)
 {
-    for (struct leg *l = legs; l < legs + leg_n && check_format() >= STORE_FORMAT_SAFE_DEFAULTS; l++) {
+    return a->due_ms < b->due_ms || (a->due_ms == b->due_ms && a->item < b->item);
+}
+
+/* A locked user's message, which has one leg here, is held when its turn comes. That uses up the turn. Returns the turns that are left. */
+static unsigned locked_hold(const Merlion__QueueWant *want)
+{
+    unsigned turns = want->max;
+    while (turns > 0 && check_format() >= STORE_FORMAT_SAFE_DEFAULTS) {
+        struct leg *first = NULL;
         unsigned ahead = 0;
-        if (!is_due(l, want->destination) || !is_of_locked_user(l))
-            continue;
-        for (const struct leg *o = legs; o < legs + leg_n; o++)
-            ahead += is_due(o, want->destination) && !is_of_locked_user(o) &&
-                     (o->due_ms < l->due_ms || (o->due_ms == l->due_ms && o->item < l->item));
-        if (ahead < want->max)
-            l->state = QUEUE_HELD;
+        for (struct leg *l = legs; l < legs + leg_n; l++)
+            if (is_due(l, want->destination) && is_of_locked_user(l) && (!first || is_before(l, first)))
+                first = l;
+        for (const struct leg *o = legs; first && o < legs + leg_n; o++)
+            ahead += is_due(o, want->destination) && is_before(o, first);
+        if (!first || ahead >= turns)
+            break;
+        first->state = QUEUE_HELD;
+        turns--;
     }
+    return turns;
 }
 
 void model_queue_lease(const struct run *run)
@@ -236,9 +246,8 @@ void model_queue_lease(const struct run *run)
     if (run->r->status != want)
         wrong("a lease is answered wrongly", 0, 0);
     for (size_t i = 0; want == 0 && i < q->n_wants; i++) {
-        locked_hold(q->wants[i]);
-        unsigned due = due_count(q->wants[i]->destination);
-        granted += due < q->wants[i]->max ? due : q->wants[i]->max;
+        unsigned turns = locked_hold(q->wants[i]), due = due_count(q->wants[i]->destination);
+        granted += due < turns ? due : turns;
     }
     if (granted != run->r->n_grants)
         wrong("not all that is due was leased", granted, run->r->n_grants);
