@@ -220,10 +220,10 @@ void removed_user_reinstate(struct admin_call *c)
     if (has_as)
         admin_note(result, json_sprintf("The user's address is now %s.", op.address));
     if (is_leaver)
-        admin_note(result, json_string("The user is still a leaver, without access. To undo that too, run mailctl user "
-                                       "reinstate for the present address."));
+        admin_note(result,
+                   json_string("The user is still a leaver, without access. Reinstate them again to undo that."));
     if (json_get_bool(user, "had_role"))
-        admin_note(result, json_string("The user's role has ended. To give it again, use mailctl role grant."));
+        admin_note(result, json_string("The user's role has ended, and must be granted again."));
     if (is_truncated)
         admin_incomplete(result,
                          json_string("The user was in too many lists and other places to record them all. Check "
