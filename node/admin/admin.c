@@ -299,9 +299,8 @@ static bool call_authorize(struct admin_call *c)
 
 static void handler_run(struct admin_call *c)
 {
-    const struct admin_verb *verb = c->request.verb;
-    if ((verb->format == 0 || admin_format_available(c, verb->format)) && admin_dates_localize(c))
-        admin_handler_of(verb)(c);
+    if (admin_dates_localize(c))
+        admin_handler_of(c->request.verb)(c);
 }
 
 static void preview_run(struct admin_call *c)
@@ -431,15 +430,6 @@ uint32_t admin_format(const struct admin_call *c)
 int64_t admin_now_ms(const struct admin_call *c)
 {
     return replication_clock_ms(c->host->services->replication);
-}
-
-bool admin_format_available(struct admin_call *c, uint32_t format)
-{
-    if (admin_format(c) >= format)
-        return true;
-    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-               "%s: this change requires a finalized upgrade to data format %u", c->request.verb->name, format);
-    return false;
 }
 
 void admin_synced(struct admin_call *c, admin_handler *then)

@@ -134,8 +134,6 @@ struct arena *admin_arena(struct admin_call *c);
 uint32_t admin_format(const struct admin_call *c);
 /* replication_clock_ms, on a member. */
 int64_t admin_now_ms(const struct admin_call *c);
-/* For a format that only some arguments need; otherwise see admin_verb.format. False: the call has failed. */
-bool admin_format_available(struct admin_call *c, uint32_t format);
 /* For a barrier that does not come first; otherwise see admin_verb.barrier. Then `then`, or the call fails with ERR_UNAVAILABLE. */
 void admin_synced(struct admin_call *c, admin_handler *then);
 /* For what is asked most when something is wrong: without a majority `then` comes all the same, a quarter of a second later. */

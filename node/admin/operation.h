@@ -15,7 +15,7 @@ typedef void admin_handler(struct admin_call *c);
 /* id       a unique identifier: the operation's name with underscores
  * order    a number by which `mailctl --help` sorts; operations with the same number are sorted by id
  * handler  a function of this file, called on the main loop after the checks of the arguments and the access rule,
- *          and after the read barrier and the format check that the operation declares
+ *          and after the read barrier that the operation declares
  * ...      the members of struct admin_verb (protocol/admin/verbs.h)
  *
  * It starts at the beginning of a line, and no semicolon follows it. */

@@ -137,8 +137,6 @@ struct admin_verb {
     const char *fails_unless; /* it is not true */
     bool checks;              /* it is audited, but only tests something */
     enum admin_barrier barrier;
-    unsigned
-        format; /* the data format that must be active (docs/internals/formats.md), checked after the barrier; 0: any */
     struct admin_route route;
     struct access_rule access;
 };

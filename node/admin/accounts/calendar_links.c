@@ -129,7 +129,6 @@ ADMIN_COROUTINE(link_remove)
 ADMIN_OPERATION(calendar_link_add, 959, link_add,
     .name = "calendar link add",
     .barrier = BARRIER_REQUIRED,
-    .format = 6,
     .summary = "Publish a calendar at a secret link",
     .about = "Anybody who has the link can subscribe to the calendar, for example in Outlook. Private events show only their "
              "times. The link is shown once, and replaces the calendar's earlier link with the same access. The setting "
@@ -161,7 +160,6 @@ ADMIN_OPERATION(calendar_link_list, 959, link_list,
 ADMIN_OPERATION(calendar_link_remove, 959, link_remove,
     .name = "calendar link remove",
     .barrier = BARRIER_REQUIRED,
-    .format = 6,
     .zones = ZONE_NEED_ONE,
     .summary = "Revoke the secret links to a user's calendars",
     .about = "By default, this revokes all the user's links.",

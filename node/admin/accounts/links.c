@@ -25,7 +25,7 @@ static bool expiry_read(struct admin_call *c, enum link_kind kind, int64_t *ms_r
 {
     int64_t now_ms = admin_now_ms(c);
     *ms_r = now_ms + lifetime_hours[kind] * HOUR_MS;
-    if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !admin_expires_from_call(c, now_ms, ms_r))
+    if (!admin_expires_from_call(c, now_ms, ms_r))
         return false;
     if (*ms_r && *ms_r - now_ms <= (int64_t)LIFETIME_MAX_DAYS * 24 * HOUR_MS)
         return true;

@@ -129,7 +129,7 @@ static bool option_take(struct admin_call *c, const struct list_option *option, 
     attribute->name = (ProtobufCBinaryData){strlen(option->attribute), (uint8_t *)option->attribute};
     attribute->value = (ProtobufCBinaryData){stored.n, (uint8_t *)stored.p};
     op->attributes[op->n_attributes++] = attribute;
-    return admin_format_available(c, STORE_FORMAT_ATTRIBUTES);
+    return true;
 }
 
 bool admin_list_options_take(struct admin_call *c, struct arena *a, Merlion__AliasAdd *op)

@@ -128,7 +128,6 @@ static void user_old_login(struct admin_call *c)
 ADMIN_OPERATION(user_old_login, 361, user_old_login,
     .name = "user old-login",
     .barrier = BARRIER_REQUIRED,
-    .format = 4,
     .zones = ZONE_NEED_ONE,
     .summary = "Let a renamed user's old address log in for a time, or end that",
     .about = "The old address must be an alias whose only target is the user, as a rename leaves it. It logs in with "

@@ -70,12 +70,9 @@ static void protocols(struct admin_call *c)
         return;
     Merlion__AttributesSet *set = attributes_command(arena, &command);
     set->notify = true;
-    const struct login_protocol *too_new = NULL;
     for (size_t i = 0; protocol_switches[i]; i++) {
         const struct login_protocol *p = protocol_switches[i];
         const char *value = admin_arg_string(&c->request, p->name);
-        if (value && strcmp(value, "default") != 0 && admin_format(c) < p->format)
-            too_new = p;
         if (value)
             attributes_command_add(arena, set, scope.owner, slice_str(p->attribute),
                                    slice_str(strcmp(value, "default") == 0 ? "" : value));
@@ -84,10 +81,7 @@ static void protocols(struct admin_call *c)
         json_t *data = json_pack("{s:s}", owner_argument(c), arg(c, owner_argument(c)));
         states_show(c, data);
         admin_ok(c, data);
-    } else if (too_new) {
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "--%s needs a finalized upgrade to data format %u", too_new->name, too_new->format);
-    } else if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES)) {
+    } else {
         c->after = states_show;
         c->finish = admin_confirm_on_all;
         admin_propose(c, &command, owner_argument(c), NULL);

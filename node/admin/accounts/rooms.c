@@ -277,7 +277,6 @@ ADMIN_COROUTINE(room_list)
 ADMIN_OPERATION(room_add, 952, room_add,
     .name = "room add",
     .barrier = BARRIER_REQUIRED,
-    .format = 5,
     .summary = "Create a room that users can book",
     .about = "Users of the same domain book a room by inviting it. --booking decides how it answers:\n\n"
              "  auto    it accepts if it is free (the default)\n"

@@ -317,7 +317,6 @@ static void list(struct admin_call *c)
 ADMIN_OPERATION(sender_block, 890, change,
     .name = "sender block",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .summary = "Refuse mail from an address, domain or network",
     .about = "Matches the envelope sender, the From address or the client's IP address of mail from other servers. "
              "An existing entry for the same sender is replaced.\n\n"
@@ -334,7 +333,6 @@ ADMIN_OPERATION(sender_block, 890, change,
 ADMIN_OPERATION(sender_allow, 900, change,
     .name = "sender allow",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .summary = "Exempt a sender from greylisting, blocklists and Junk",
     .about = "An address or domain must be authenticated by SPF or DKIM; a network needs only the client's IP "
              "address. The entry also makes an exception to a less specific block. It never overrides a milter such as "
@@ -351,7 +349,6 @@ ADMIN_OPERATION(sender_allow, 900, change,
 ADMIN_OPERATION(sender_trust, 905, change,
     .name = "sender trust",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .summary = "Accept a mailing list's or forwarder's mail despite DMARC",
     .about = "As `mailctl sender allow`, and the mail is also not junked or rejected for its author's DMARC policy or by "
              "`mailctl domain spoofing`. An address or domain must be the envelope sender (see Return-Path), authenticated "
@@ -369,7 +366,6 @@ ADMIN_OPERATION(sender_trust, 905, change,
 ADMIN_OPERATION(sender_remove, 910, change,
     .name = "sender remove",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .summary = "Remove block, allow or trust entries",
     .about = "",
     .examples = "mailctl sender remove eve@example.com --for ann@example.org\n",

@@ -156,7 +156,6 @@ static void share_create(struct admin_call *c)
 ADMIN_OPERATION(share_create, 925, share_create,
     .name = "share create",
     .barrier = BARRIER_REQUIRED,
-    .format = 4,
     .summary = "Create a shared mailbox with its members",
     .about = "A shared mailbox is an account that receives mail and that nobody can log in to. Its members see it next "
              "to their own mailboxes, as `Shared/info@example.org/INBOX`. Change them with `mailctl share add` and "

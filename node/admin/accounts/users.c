@@ -144,7 +144,7 @@ static bool networks_arg(struct admin_call *c, struct slice *limits_r)
     *limits_r = arena_take(admin_arena(c), &limits);
     if (!valid)
         admin_fail(c, ERR_INVALID, nullptr, "networks: %s: expected " NETWORKS_EXPECTED, arg(c, "networks"));
-    return valid && (!is_given || admin_format_available(c, STORE_FORMAT_NETWORKS));
+    return valid;
 }
 
 static void user_add_now(struct admin_call *c)
@@ -153,8 +153,7 @@ static void user_add_now(struct admin_call *c)
     struct slice name;
     struct slice networks;
     COMMAND(UserAdd, user_add, USER_ADD);
-    if (!messages_arg(c, &messages) || !name_arg(c, &name) || !networks_arg(c, &networks) ||
-        (name.n && !admin_format_available(c, STORE_FORMAT_ATTRIBUTES)))
+    if (!messages_arg(c, &messages) || !name_arg(c, &name) || !networks_arg(c, &networks))
         return;
     op.attributes = (Merlion__Attribute *[2]){};
     user_add_attribute(admin_arena(c), &op, DISPLAY_NAME_ATTRIBUTE, name);
@@ -193,8 +192,7 @@ static void user_name(struct admin_call *c)
     struct admin_scope user;
     struct slice name;
     c->after = name_changed;
-    if (name_arg(c, &name) && admin_format_available(c, STORE_FORMAT_ATTRIBUTES) &&
-        admin_scope_find(c, "address", SCOPE_USER, &user))
+    if (name_arg(c, &name) && admin_scope_find(c, "address", SCOPE_USER, &user))
         admin_attribute_set(c, user.owner, SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), name, "address");
 }
 

@@ -634,7 +634,7 @@ static bool setting_checked(struct planning *p, const struct setting *known, con
             wrong = naming[n].wrong;
         }
     if (known == &settings[SETTING_QUEUE_ROUTES])
-        right = setting_routes_check(p->v, slice_str(i->value), route_domain_is_local, p, &why) == 0;
+        right = sender_route_domains_check(slice_str(i->value), route_domain_is_local, p, &why) == 0;
     else if (!names && i->value[0])
         right = setting_check(p->r, p->v, known, slice_str(i->value), &why) == 0;
     if (!right)

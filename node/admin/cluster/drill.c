@@ -175,7 +175,6 @@ ADMIN_COROUTINE(drill_clear)
 ADMIN_OPERATION(cluster_drill, 59, drill_start,
     .name = "cluster drill",
     .barrier = BARRIER_REQUIRED,
-    .format = 7,
     .summary = "Rehearse failover: take each node away, and measure the wait",
     .about = "Each node in turn gets the shared address and the leadership, while another node uses every protocol. It "
              "then stops without warning for 10 s, and the other node measures the wait until a new connection gets a "

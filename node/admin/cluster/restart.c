@@ -11,7 +11,6 @@
 #include "store/conditions.h"
 
 enum { SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };
-enum { RESTART_FORMAT = 6 }; /* the releases that know it take part, whichever format is active */
 
 /* *run_r is as from admin_own. False: the call has failed. */
 static bool record_get(struct admin_call *c, bool must_exist, json_t **run_r, struct slice *stored_r)
@@ -110,12 +109,7 @@ static bool member_takes_part(struct admin_call *c, const struct member_status *
     if (m->clock_ms == 0)
         admin_fail(c, ERR_CONFLICT, "bring the node back, or remove it with mailctl node remove", "%s does not answer",
                    m->name);
-    else if (m->format < RESTART_FORMAT)
-        admin_fail(c, ERR_CONFLICT, "restart one node at a time by hand: see docs/runbooks/upgrade-and-rollback.md",
-                   "%s runs version %s, and a rolling restart needs 0.7.0 on all nodes", m->name, m->version);
-    else
-        return true;
-    return false;
+    return m->clock_ms != 0;
 }
 
 static bool replicas_pass(struct admin_call *c, bool (*passes)(struct admin_call *c, const struct member_status *m))
@@ -172,7 +166,7 @@ ADMIN_COROUTINE(restart_start)
                    SECONDS_MAX);
         return;
     }
-    if (!record_get(c, false, &run, &stored) || !admin_format_available(c, STORE_FORMAT_CONDITIONS))
+    if (!record_get(c, false, &run, &stored))
         return;
     if (restart_is_running(run)) {
         admin_fail(c, ERR_CONFLICT, "see: mailctl cluster restart status", "a rolling restart is already running");

@@ -206,7 +206,7 @@ static void edit_propose(struct admin_call *c, const struct edit *e)
 static void edit_now(struct admin_call *c)
 {
     struct edit e = {.known = setting_find(arg(c, "name")), .adds = strcmp(c->request.verb->name, "settings add") == 0};
-    struct store_view *v = admin_format_available(c, STORE_FORMAT_CONDITIONS) ? admin_view(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     e.list = list_find(e.known);

@@ -67,25 +67,6 @@ static int domain_check(struct store_view *v, const char *name, struct slice val
     return err_set(e, ERR_INVALID, "%s must be a local domain or a paired cluster's: see mailctl domain list", name);
 }
 
-enum { STORE_FORMAT_PROVIDERS = 5, STORE_FORMAT_QUOTED_PASSWORDS = 7 };
-
-/* A node of an earlier release ignores all routes if one has a key that it does not know, and with them holds and TLS policies. */
-static int old_routes_check(uint32_t format, struct slice value, struct err_detail *e)
-{
-    struct routes *routes;
-    int r = routes_new(value, slice_str(""), slice_str(""), &routes, e);
-    if (r == 0 && format < STORE_FORMAT_DURABLE && route_any_has_family(routes))
-        r = err_set(e, ERR_INVALID,
-                    "queue.routes: family= requires a finalized upgrade, because earlier releases would ignore all "
-                    "routes: see mailctl upgrade");
-    if (r == 0 && route_any_needs_format_5(routes))
-        r = err_set(e, ERR_INVALID,
-                    "queue.routes: @domain, auth=, dkim=, rewrite= and long passwords require a finalized upgrade, "
-                    "because earlier releases would ignore all routes: see mailctl upgrade");
-    routes_free(&routes);
-    return r;
-}
-
 /* A route that domain rename --no-alias has left behind must not block changes to the others. */
 static bool is_local_or_routed(void *view, struct slice domain)
 {
@@ -94,29 +75,15 @@ static bool is_local_or_routed(void *view, struct slice domain)
            sender_route_removal_check(setting_value(view, SETTING_QUEUE_ROUTES), domain, &e) == ERR_CONFLICT;
 }
 
-int setting_routes_check(struct store_view *v, struct slice value, bool (*is_local)(void *arg, struct slice domain),
-                         void *arg, struct err_detail *e)
-{
-    if (store_view_format(v) < STORE_FORMAT_QUOTED_PASSWORDS && route_has_quoted_password(value))
-        return err_set(e, ERR_INVALID,
-                       "queue.routes: a password with a space or a semicolon requires a finalized upgrade, because "
-                       "earlier releases would ignore all routes: see mailctl upgrade");
-    if (store_view_format(v) < STORE_FORMAT_PROVIDERS)
-        return old_routes_check(store_view_format(v), value, e);
-    return sender_route_domains_check(value, is_local, arg, e);
-}
-
 static int queue_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
     if (strcmp(name, setting_name(SETTING_QUEUE_ROUTES)) == 0)
-        return setting_routes_check(v, value, is_local_or_routed, v, e);
+        return sender_route_domains_check(value, is_local_or_routed, v, e);
     return queue_setting_check(slice_str(name), value, e);
 }
 
 static int inbox_prefix_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    if (store_view_format(v) < STORE_FORMAT_PROVIDERS)
-        return err_set(e, ERR_INVALID, "%s requires a finalized upgrade: see mailctl upgrade", name);
     if (slice_eq(value, SLICE_LITERAL("yes")) || slice_eq(value, SLICE_LITERAL("no")))
         return 0;
     for (struct slice word; (word = slice_word(&value)).n > 0;)
@@ -126,7 +93,7 @@ static int inbox_prefix_check(struct store_view *v, const char *name, struct sli
     return 0;
 }
 
-static int delimiter_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+static int delimiter_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     const struct slice allowed = SLICE_LITERAL("+-_.=~#$&^");
     bool is_valid = value.n <= allowed.n;
@@ -135,16 +102,16 @@ static int delimiter_check(struct store_view *v, const char *name, struct slice 
     if (!is_valid && !slice_eq(value, SLICE_LITERAL("none")))
         return err_set(e, ERR_INVALID, "%s: expected none, or some of %s without spaces", name,
                        (const char *)allowed.p);
-    return setting_format_check(v, name, STORE_FORMAT_DELIMITER, e);
+    return 0;
 }
 
-static int word_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+static int word_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     const char *const *words = setting_find(name)->words;
     struct buf list = {0};
     for (size_t i = 0; words[i]; i++)
         if (slice_eq(value, slice_str(words[i])))
-            return setting_format_check(v, name, setting_find(name)->format, e);
+            return 0;
     for (size_t i = 0; words[i]; i++)
         buf_printf(&list, "%s%s", i == 0 ? "" : words[i + 1] ? ", " : " or ", words[i]);
     err_set(e, ERR_INVALID, "%s: expected %.*s", name, (int)buf_len(&list), (const char *)buf_slice(&list).p);
@@ -152,24 +119,20 @@ static int word_check(struct store_view *v, const char *name, struct slice value
     return ERR_INVALID;
 }
 
-static int number_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+static int number_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     const struct setting *known = setting_find(name);
     uint64_t n;
     if (slice_u64(value, known->max, &n) == 0 && n >= known->min)
-        return setting_format_check(v, name, known->format, e);
+        return 0;
     return err_set(e, ERR_INVALID, "%s: expected a number from %llu to %llu (%s)", name, (unsigned long long)known->min,
                    (unsigned long long)known->max, known->hint);
 }
 
-static int server_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+static int server_check(struct store_view *, const char *, struct slice value, struct err_detail *e)
 {
     struct mail_access a;
-    (void)name;
-    int rc = access_parse(value, &a, e);
-    if (rc == 0 && access_smtp_port(value, 0))
-        return setting_format_check(v, "smtp:PORT in clients.server", STORE_FORMAT_PROBE_INBOUND, e);
-    return rc;
+    return access_parse(value, &a, e);
 }
 
 static int warning_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
@@ -284,7 +247,6 @@ static int journal_of_check(struct store_view *v, const char *name, struct slice
 const struct setting settings[] = {
 #define ONE_OF(...) .check = word_check, .words = {__VA_ARGS__, NULL}
 #define NUMBER(low, high, text) .check = number_check, .min = (low), .max = (high), .hint = (text)
-#define FROM_FORMAT(n) , .format = (n)
 #define CUSTOM(function) .check = (function)
 #define LINES(function) .check = (function), .multiline = true
 #define SETTING(id, text, default_value, section, move, validator, help)                                               \
@@ -515,10 +477,8 @@ static void setting_propose(struct admin_call *c, const struct setting *known, s
     Merlion__Setting *both[] = {&condition, &set.one};
     condition.has_expected = true;
     condition.expected = (ProtobufCBinaryData){previous.n, (uint8_t *)(uintptr_t)previous.p};
-    if (admin_format(c) >= STORE_FORMAT_PREVIOUS_VALUES) {
-        set.op.set = both;
-        set.op.n_set = 2;
-    }
+    set.op.set = both;
+    set.op.n_set = 2;
     if (known == &settings[SETTING_MTA_STS])
         c->finish = setting_sts_warn;
     if (known == &settings[SETTING_LEADER_PREFER])

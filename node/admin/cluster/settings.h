@@ -14,7 +14,6 @@ struct setting {
     const char *words[4]; /* ONE_OF: the valid values, then NULL */
     uint64_t min, max;    /* NUMBER: the valid range */
     const char *hint;     /* NUMBER: the unit and special values, for the error message */
-    uint32_t format;      /* FROM_FORMAT */
     bool multiline;       /* LINES: the value may have several lines */
 };
 extern const struct setting settings[]; /* from protocol/admin/settings.def */
@@ -26,9 +25,6 @@ void setting_respell(struct store_view *v, const struct setting *known, struct s
 /* Runs the validator, and checks that sealed URLs can be decrypted. Any thread, of a member. */
 int setting_check(struct replication *r, struct store_view *v, const struct setting *known, struct slice value,
                   struct err_detail *e);
-/* The validator of queue.routes, for a caller that is about to add domains. */
-int setting_routes_check(struct store_view *v, struct slice value, bool (*is_local)(void *arg, struct slice domain),
-                         void *arg, struct err_detail *e);
 /* The value as the state keeps it: secrets are sealed. Appends; buf_wipe it. Any thread, of a member. */
 void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out);
 /* Is that what the state keeps already? Secrets are compared open. */

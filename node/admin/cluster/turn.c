@@ -133,7 +133,7 @@ ADMIN_COROUTINE(turn_take)
     struct look l;
     struct store_view *v = look_take(c, &l);
     const struct member_status *self = v && is_free(c, v, &l) && (l.is_own || can_start_again(c)) ? self_get(c) : NULL;
-    if (!self || !is_safe(c, self) || !admin_format_available(c, STORE_FORMAT_CONDITIONS))
+    if (!self || !is_safe(c, self))
         return;
     const json_int_t now_ms = admin_now_ms(c);
     json_t *turn =

@@ -23,7 +23,7 @@ void rename_begin(struct admin_call *c, admin_handler *then)
 
 bool rename_allowed(struct admin_call *c, const char *new_name)
 {
-    return admin_format_available(c, STORE_FORMAT_RENAME) && (!new_name || text_check_argument(c, new_name));
+    return !new_name || text_check_argument(c, new_name);
 }
 
 struct scan {

@@ -105,7 +105,7 @@ json_t *directory_field_write(struct slice stored)
 static bool stored_find(struct admin_call *c, bool required, struct admin_scope *scope_r, struct buf *out)
 {
     struct slice stored;
-    if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !admin_scope_find(c, "domain", SCOPE_DOMAIN, scope_r))
+    if (!admin_scope_find(c, "domain", SCOPE_DOMAIN, scope_r))
         return false;
     struct store_view *v = admin_view(c);
     if (!v)
@@ -255,10 +255,6 @@ static void directory_set(struct admin_call *c)
     if (object_update(c, object, &why) || object_store(object, &after, &why) ||
         client_key_check(c, buf_slice(&after), &why))
         admin_fail(c, ERR_INVALID, SET_HINT, "%s", why.text);
-    else if (admin_format(c) < directory_field_format(buf_slice(&after)))
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "a client certificate or --map enabled requires a finalized upgrade to data format %d",
-                   STORE_FORMAT_DIRECTORY_STATUS);
     else
         stored_replace(c, &scope, buf_slice(&before), buf_slice(&after));
     json_decref(object);

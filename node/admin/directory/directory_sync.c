@@ -163,7 +163,7 @@ static json_t *token_make(const struct admin_call *c)
 static void sync_now(struct admin_call *c)
 {
     const struct admin_request *r = &c->request;
-    struct store_view *v = admin_format_available(c, STORE_FORMAT_ATTRIBUTES) ? admin_view(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return;
     json_t *question = json_pack("{s:s, s:o, s:o, s:b, s:I}", "op", "sync", "token", token_make(c), "actor",
@@ -344,7 +344,6 @@ ADMIN_OPERATION(directory_sync, 830, directory_sync,
 ADMIN_OPERATION(directory_status, 840, directory_status,
     .name = "directory status",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .looks = true,
     .summary = "Show when each directory was last synced, and what failed",
     .about = "The state is one of:\n\n"

@@ -98,8 +98,7 @@ static void domain_branding(struct admin_call *c)
         return;
     }
     c->after = branding_show;
-    if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES) &&
-        changes_add(c, scope.owner, arena, attributes_command(arena, &command)))
+    if (changes_add(c, scope.owner, arena, attributes_command(arena, &command)))
         admin_propose(c, &command, "name", "see: mailctl domain list");
 }
 

@@ -91,7 +91,7 @@ static void domain_limit(struct admin_call *c)
         admin_ok(c, data);
     } else if (admin_arg_size(&c->request, "max_users") > DOMAIN_MAX_USERS_MAX) {
         admin_fail(c, ERR_INVALID, "0 removes the limit", "--max-users must be at most %d", DOMAIN_MAX_USERS_MAX);
-    } else if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES)) {
+    } else {
         limits_propose(c, scope.owner);
     }
 }
@@ -276,7 +276,6 @@ ADMIN_OPERATION(domain_postmaster, 260, domain_postmaster,
 ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
     .name = "domain suspend",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .zones = ZONE_NEED_ONE,
     .destroys = NOTHING,
     .preview = PREVIEW(suspension),
@@ -295,7 +294,6 @@ ADMIN_OPERATION(domain_suspend, 270, domain_suspend,
 ADMIN_OPERATION(domain_resume, 280, domain_resume,
     .name = "domain resume",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .summary = "End the suspension of a domain",
     .about = "Users who were locked individually stay locked.",
     .manual = "guide/domains.md",

@@ -89,7 +89,6 @@ static void old_server_set(struct admin_call *c)
 ADMIN_OPERATION(domain_old_server, 310, old_server_set,
     .name = "domain old-server",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .summary = "Send a domain's unknown recipients to its previous mail server",
     .about = "For moving a domain in stages. Mail for addresses that are neither users nor aliases here is queued for "
              "this server, with its sender unchanged. Each recipient is first verified there during RCPT: one that "

@@ -318,8 +318,6 @@ void admin_dmarc_totals_get(struct admin_call *c, admin_dmarc_totals_done *done,
 
 static void domain_reports(struct admin_call *c)
 {
-    if (!admin_format_available(c, STORE_FORMAT_DURABLE))
-        return;
     struct reports_call *r = call_new(c);
     if (!query_read(r) || !accounts_find(r)) {
         call_free(r);

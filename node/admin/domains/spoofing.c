@@ -69,7 +69,6 @@ struct policy {
     const char *(*action_read)(const json_t *given, struct buf *out);
     const char *(*except_read)(const json_t *given, struct buf *out);
     const char *(*effective)(struct store_view *v, struct slice domain);
-    uint32_t format;
 };
 
 static const char *spoofing_action_name(struct store_view *v, struct slice domain)
@@ -87,13 +86,11 @@ static void domain_impostors(struct admin_call *c)
 static const struct policy *policy_of(const struct admin_call *c)
 {
     static const struct policy spoofing = {
-        SPOOFING_ATTRIBUTE,   SPOOFING_EXCEPT_ATTRIBUTE,  "see: mailctl domain spoofing --help",
-        spoofing_field_read,  spoofing_except_field_read, spoofing_action_name,
-        STORE_FORMAT_SPOOFING};
+        SPOOFING_ATTRIBUTE,  SPOOFING_EXCEPT_ATTRIBUTE,  "see: mailctl domain spoofing --help",
+        spoofing_field_read, spoofing_except_field_read, spoofing_action_name};
     static const struct policy impostors = {
-        IMPOSTORS_ATTRIBUTE,   IMPOSTORS_EXCEPT_ATTRIBUTE,  "see: mailctl domain impostors --help",
-        impostors_field_read,  impostors_except_field_read, impostor_action_name,
-        STORE_FORMAT_IMPOSTORS};
+        IMPOSTORS_ATTRIBUTE,  IMPOSTORS_EXCEPT_ATTRIBUTE,  "see: mailctl domain impostors --help",
+        impostors_field_read, impostors_except_field_read, impostor_action_name};
     return admin_handler_of(c->request.verb) == domain_impostors ? &impostors : &spoofing;
 }
 
@@ -209,7 +206,7 @@ static void policy_change(struct admin_call *c)
     } else if (admin_arg_given(&c->request, "except") && edits_exceptions(c)) {
         admin_fail(c, ERR_INVALID, NULL,
                    "--except replaces the exceptions: do not combine it with --add-except or --remove-except");
-    } else if (admin_format_available(c, policy_of(c)->format)) {
+    } else {
         changes_propose(c, scope.owner);
     }
 }

@@ -369,7 +369,6 @@ ADMIN_COROUTINE(user_reinstate)
 ADMIN_OPERATION(user_leave, 425, user_leave,
     .name = "user leave",
     .barrier = BARRIER_REQUIRED,
-    .format = 4,
     .summary = "Offboard a user who has left: end access, hand over, forward, and delete later",
     .about = "Ends all of the user's access on all nodes, and takes them off their lists. Their own forward, vacation "
              "reply and Sieve script stop. The account keeps receiving mail, also a copy of what it forwards. Until the "

@@ -215,8 +215,7 @@ static bool keep_login_check(struct admin_call *c, int64_t *until_ms_r)
 {
     if (!admin_arg_given(&c->request, "keep_login"))
         return true;
-    if (!admin_format_available(c, STORE_FORMAT_OLD_LOGIN) ||
-        !admin_end_from_call(c, "keep_login", admin_now_ms(c), until_ms_r))
+    if (!admin_end_from_call(c, "keep_login", admin_now_ms(c), until_ms_r))
         return false;
     if (*until_ms_r == 0 || admin_arg_bool(&c->request, "no_alias")) {
         admin_fail(c, ERR_INVALID, "see: mailctl user rename --help",
@@ -314,7 +313,7 @@ ADMIN_COROUTINE(user_rename)
     if (!admin_wait(c) || !rename_allowed(c, "new") || !keep_login_check(c, &login.until_ms))
         return;
     bool no_alias = admin_arg_bool(&c->request, "no_alias");
-    bool sweeps = no_alias && admin_format(c) >= STORE_FORMAT_ALIAS_REMOVAL;
+    bool sweeps = no_alias;
     const json_t *referrers = admin_scan(c, referrers_of_old);
     if (!rename_prepare(c, &login) || !rename_commit(c, referrers, no_alias && !sweeps) ||
         (login.until_ms && !login_keep(c, &login)))

@@ -162,7 +162,7 @@ static void findings_report(json_t *report, struct lifecycle *l)
 
 static bool revocation_begin(struct admin_call *c, struct lifecycle *l)
 {
-    if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !lifecycle_read(l))
+    if (!lifecycle_read(l))
         return false;
     json_object_update_new(admin_result(c), user_credentials_revocable(c, l->view, &l->account));
     json_object_update_new(admin_result(c),

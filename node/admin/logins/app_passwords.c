@@ -113,7 +113,7 @@ static bool protocols_arg(struct admin_call *c, struct app_password *p)
     p->protocols = app_password_protocols_read(json_object_get(c->request.args, "protocols"));
     if (!p->protocols)
         admin_fail(c, ERR_INVALID, ADD_HINT, "--protocols: expected imap, pop3, jmap, dav, submission or managesieve");
-    return p->protocols && admin_format_available(c, login_protocols_format(p->protocols));
+    return p->protocols != 0;
 }
 
 static bool networks_arg(struct admin_call *c, struct app_password *p)
@@ -121,7 +121,7 @@ static bool networks_arg(struct admin_call *c, struct app_password *p)
     struct buf text = {0};
     const json_t *given = json_object_get(c->request.args, "networks");
     if (app_password_networks_read(given, p))
-        return !p->networks[0] || admin_format_available(c, STORE_FORMAT_NETWORKS);
+        return true;
     admin_fail(c, ERR_INVALID, ADD_HINT, "--networks: expected %s",
                networks_expected(APP_PASSWORD_NETWORKS_EXPECTED, given, &text));
     buf_close(&text);
@@ -203,7 +203,7 @@ static void user_app_password_remove(struct admin_call *c)
         admin_fail(c, ERR_INVALID, LIST_HINT, "specify either the name of an app password or --all");
         return;
     }
-    if (!admin_format_available(c, STORE_FORMAT_ATTRIBUTES) || !user_read(c, &u))
+    if (!user_read(c, &u))
         return;
     const struct app_password *revoked = all ? NULL : named_find(c, &u);
     if (!all && !revoked)
@@ -247,7 +247,7 @@ static void user_app_password_policy(struct admin_call *c)
         json_t *data = json_object();
         policy_show(c, data);
         admin_ok(c, data);
-    } else if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES)) {
+    } else {
         struct arena *arena = admin_arena(c);
         Merlion__Command command;
         Merlion__AttributesSet *set = attributes_command(arena, &command);
@@ -269,7 +269,6 @@ static void user_app_password_policy(struct admin_call *c)
 ADMIN_OPERATION(user_app_password_add, 500, user_app_password_add,
     .name = "user app-password add",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .summary = "Generate a password for one of a user's mail clients",
     .about = "The password is shown once (JSON: `password`); only its hash is stored. It works in place of the user's "
              "own password, and is never sent to a directory. A user can have 20.",

@@ -169,7 +169,7 @@ static void limits_replace(struct admin_call *c, struct store_view *v, struct at
         admin_fail(
             c, ERR_INVALID, NULL, "--%s: expected %s", invalid,
             networks_expected(NETWORKS_EXPECTED ", or `default`", json_object_get(c->request.args, invalid), &after));
-    } else if (admin_format_available(c, STORE_FORMAT_NETWORKS) && widening_check(c, v, owner, buf_slice(&after))) {
+    } else if (widening_check(c, v, owner, buf_slice(&after))) {
         const struct admin_attribute_replacement r = {.owner = owner,
                                                       .name = SLICE_LITERAL(NETWORKS_ATTRIBUTE),
                                                       .before = before,

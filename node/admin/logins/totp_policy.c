@@ -87,7 +87,7 @@ static void user_totp_policy(struct admin_call *c)
         admin_ok(c, data);
     } else if (!roles_read(names, &roles)) {
         admin_fail(c, ERR_INVALID, "see: mailctl user totp policy --help", "roles: expected " EXPECTED);
-    } else if (admin_format_available(c, STORE_FORMAT_SECOND_FACTOR)) {
+    } else {
         policy_set(c, scope.owner, roles);
     }
 }

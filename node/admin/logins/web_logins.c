@@ -88,7 +88,7 @@ static void web_login_remove(struct admin_call *c)
     uint64_t id = web_login_id_parse(slice_str(text));
     if (text && id == 0)
         admin_fail(c, ERR_INVALID, "see: mailctl user web-login list", "not the ID of a web login: %s", text);
-    else if (admin_format_available(c, STORE_FORMAT_ATTRIBUTES) && admin_scope_find(c, "address", SCOPE_USER, &user))
+    else if (admin_scope_find(c, "address", SCOPE_USER, &user))
         removal_start(c, user.owner.account, id, NULL);
 }
 
@@ -168,7 +168,6 @@ static void user_logins(struct admin_call *c)
 ADMIN_OPERATION(user_web_login_list, 630, web_login_list,
     .name = "user web-login list",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .looks = true,
     .summary = "List the browsers in which a user is logged in",
     .about = "Lists the valid logins to the admin console and to self-service, newest first. SEEN is updated every "
@@ -205,7 +204,6 @@ ADMIN_OPERATION(user_web_login_remove, 640, web_login_remove,
 ADMIN_OPERATION(user_logins, 650, user_logins,
     .name = "user logins",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .looks = true,
     .summary = "List a user's recent logins",
     .about = "Lists the last ten web logins, and the last recorded login with each mail protocol, newest first. Mail "

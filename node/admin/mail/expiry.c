@@ -76,8 +76,7 @@ static void list(struct admin_call *c)
     struct admin_scope scope;
     struct listing l;
     bool has_scope = admin_arg_given(&c->request, "scope");
-    if (!admin_format_available(c, STORE_FORMAT_SIEVE) ||
-        (has_scope && !admin_scope_find(c, "scope", SCOPE_ANY, &scope)) || !listing_begin(c, &l))
+    if ((has_scope && !admin_scope_find(c, "scope", SCOPE_ANY, &scope)) || !listing_begin(c, &l))
         return;
     if (has_scope)
         scope_list(&l, &scope);
@@ -137,7 +136,6 @@ static void change(struct admin_call *c)
 ADMIN_OPERATION(expire_set, 1540, change,
     .name = "expire set",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .destroys = "the mail that is older than the rule allows",
     .undo = "undelete",
     .preview = PREVIEW(expiry_rule),
@@ -159,7 +157,6 @@ ADMIN_OPERATION(expire_set, 1540, change,
 ADMIN_OPERATION(expire_remove, 1550, change,
     .name = "expire remove",
     .barrier = BARRIER_REQUIRED,
-    .format = 3,
     .destroys = "the mail that a shorter rule then covers",
     .undo = "undelete",
     .preview = PREVIEW(expiry_rule),

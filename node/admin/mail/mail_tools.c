@@ -70,7 +70,7 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s)
     s->range = (struct retained_range){.last_index = UINT64_MAX, .since_ms = INT64_MIN};
     s->query.since_ms = INT64_MIN;
     s->query.until_ms = INT64_MAX;
-    if (!admin_format_available(c, STORE_FORMAT_SIEVE) || !admin_times(c, &s->query.since_ms, &s->query.until_ms))
+    if (!admin_times(c, &s->query.since_ms, &s->query.until_ms))
         return false;
     int rc = criteria_take(&c->request, &s->query, &e);
     if (rc == 0)

@@ -310,7 +310,6 @@ ADMIN_OPERATION(phishing_list, 1532, phishing_list,
 ADMIN_OPERATION(phishing_report, 1534, phishing_report,
     .name = "phishing report",
     .barrier = BARRIER_REQUIRED,
-    .format = 7,
     .audit = AUDIT_FIRST,
     .summary = "Report a user's message as phishing, as webmail does",
     .about = "The account must have been opened in webmail or by JMAP. The administrators get mail. If the message is an invitation, its event leaves the user's calendar without an answer. "

@@ -410,8 +410,6 @@ static void step_begin(struct admin_call *c)
         admin_fail(c, ERR_CANCELED, NULL, "stopped");
         return;
     }
-    if (!admin_format_available(c, STORE_FORMAT_SIEVE))
-        return;
     if (!has_key)
         random_bytes(ticket_key, sizeof ticket_key);
     has_key = true;

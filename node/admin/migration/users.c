@@ -24,8 +24,7 @@ bool migration_names_users(const struct admin_call *c)
 json_t *migration_open(struct admin_call *c, bool may_be_new)
 {
     struct admin_scope scope;
-    if (!admin_sync(c) || !admin_format_available(c, STORE_FORMAT_MIGRATION) ||
-        !admin_scope_find(c, "domain", SCOPE_DOMAIN, &scope) || !admin_view(c))
+    if (!admin_sync(c) || !admin_scope_find(c, "domain", SCOPE_DOMAIN, &scope) || !admin_view(c))
         return NULL;
     if (!slice_eq(migration_domain(c), scope.owner.name))
         json_object_set_new(c->request.args, "domain", json_string(scope.name));

@@ -47,7 +47,7 @@ static bool ids_propose(struct admin_call *c, const struct grant *g, admin_handl
 bool admin_grant_from_call(struct admin_call *c, struct grant *g_r, admin_handler *again)
 {
     struct err_detail e;
-    struct store_view *v = admin_format_available(c, STORE_FORMAT_ATTRIBUTES) ? admin_view(c) : NULL;
+    struct store_view *v = admin_view(c);
     if (!v)
         return false;
     size_t domain_n = json_array_size(json_object_get(c->request.args, "domain"));

@@ -195,8 +195,6 @@ static void forward_now(struct admin_call *c)
     struct err_detail e;
     struct arena *arena = admin_arena(c);
 
-    if (edits_targets(c) && !admin_format_available(c, STORE_FORMAT_CONDITIONS))
-        return;
     struct store_view *v = script_owner_view(c, "address", &owner);
     if (!v)
         return;

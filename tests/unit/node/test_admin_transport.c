@@ -213,30 +213,6 @@ static void barrier_needs_a_member(void **state)
     }
 }
 
-static void newer_format_is_refused(void **state)
-{
-    (void)state;
-    struct recorder r = {.client.transport = &plain};
-    struct admin_verb verb = *admin_verb_find("node drain");
-    struct admin_request request = {.verb = &verb, .args = json_object()};
-    struct principal principal;
-    principal_init_local(&principal, "ann");
-    verb.format = store_format_newest + 1;
-    admin_run(&host, &r.client, &principal, &request);
-    expect_part(&r.events, "node drain: this change requires a finalized upgrade");
-    assert_int_equal(drains, 0);
-}
-
-/* Without a barrier, a node that lags would refuse what the cluster can do. */
-static void declared_formats_exist_and_follow_a_barrier(void **state)
-{
-    (void)state;
-    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
-        assert_true(v->format <= store_format_newest);
-        assert_true(v->format == 0 || v->barrier == BARRIER_REQUIRED);
-    }
-}
-
 static void view_and_arena_outlive_the_call_until_the_turn_ends(void **state)
 {
     (void)state;
@@ -336,8 +312,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(result_is_delivered_and_actor_audited, setup, teardown),
         cmocka_unit_test_setup_teardown(error_has_code_text_and_hint, setup, teardown),
         cmocka_unit_test_setup_teardown(barrier_needs_a_member, setup, teardown),
-        cmocka_unit_test_setup_teardown(newer_format_is_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(declared_formats_exist_and_follow_a_barrier, setup, teardown),
         cmocka_unit_test_setup_teardown(view_and_arena_outlive_the_call_until_the_turn_ends, setup, teardown),
         cmocka_unit_test_setup_teardown(arguments_are_checked_for_every_transport, setup, teardown),
         cmocka_unit_test_setup_teardown(state_is_kept_for_each_client, setup, teardown),
