@@ -38,6 +38,7 @@ struct admin_arg {
     bool empty_ok;
     bool variadic;       /* an ADMIN_LIST option that takes all words up to the next option */
     bool inner;          /* between mailctl and maild alone: neither an option nor in the help */
+    bool local;          /* an option of mailctl that the HTTP API does not take */
     bool unaudited;      /* mail content: mailctl audit does not record it */
     bool idn;            /* addresses or domains: the handler gets internationalized domain names in their ASCII form */
     bool time;           /* it may be a date (date.h): the handler gets it with an offset */
