@@ -12,15 +12,16 @@ DU = ("du", "-sB1", "--exclude=raft", "--exclude=trace")
 
 
 def upgrade(directory: str, build: str) -> None:
-    """Restarts one node at a time with the build, and finalizes the upgrade."""
+    """Stops all nodes, starts them with the build, and finalizes the upgrade."""
     cluster = rig.devcluster.Cluster(directory)
     state = Path(cluster.state)
     state.write_text(json.dumps({**json.loads(state.read_text()), "build": build}))
     nodes = [node for node in cluster.load().nodes if node.pid()]
     for node in nodes:
         cluster.act("stop", node.number)
+    for node in nodes:
         cluster.act("start", node.number)
-        cluster.wait_ok([n.name for n in nodes], ("voter",), WAIT_S)
+    cluster.wait_ok([n.name for n in nodes], ("voter",), WAIT_S)
     rig.wait_for(lambda: nodes[0].ctl("upgrade", "finalize", "--yes", check=False).returncode == 0, 60, "finalize is refused", every=1)
     formats = json.loads(nodes[0].ctl("upgrade", "--json").stdout)
     rig.check(formats["format"] == formats["newest"], f"the upgrade is not finalized: {formats}")

@@ -4,15 +4,15 @@ The parts are those of store/account_parts.def. tests/unit/node/test_transfer.c 
 import concurrent.futures
 import itertools
 import os
-import shutil
 
 from support.account_parts import BOB, BOSS, DOMAIN, FILLED, User, interrupt, parts_of, same_parts, table_check
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, check, wait_for
 from support.mail import Imap
 from support.mailboxes import counts
 from support.mailctl import fails, outcome
 from support.sessions import refused
 from support.smtp import rcpt_code
+from support.upgrading import in_format_of
 from support.users import shown, user_add
 
 
@@ -142,21 +142,26 @@ def abandoned(cluster, folder):
     cluster.verify()
 
 
-def before_finalize(t, folder):
-    directory = t.folder("0.5.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.5.0.tar.xz"), directory)
-    cluster = t.woken(directory)
-    cluster.wait_well()
-    node = cluster.nodes[0]
-    node.ctl("domain", "add", DOMAIN)
-    active, locked = (User(node, number, ()).address for number in (0, 1 + list(EVENTS).index("lock")))
+def interrupted_in_format_4(t):
+    """A restore that an earlier release has begun is completed after the upgrade."""
+    active, locked, folder = f"active@{DOMAIN}", f"locked@{DOMAIN}", os.path.join(t.dir, "old-backup")
+    with in_format_of(t, "0.5.0") as node:
+        node.ctl("domain", "add", DOMAIN)
+        for user in active, locked:
+            user_add(node, user)
+            imap = Imap(node, user)
+            imap.do("CREATE Work")
+            for mailbox in "Drafts", "Work":
+                imap.append(mailbox, b"Subject: kept\r\n\r\ntext\r\n")
+            imap.logout()
+        node.ctl("user", "lock", locked, "--yes")
+        node.ctl("backup", "run", folder)
+        for user in active, locked:
+            node.ctl("user", "remove", user, "--yes")
+            interrupt(node, folder, user)
     for user in active, locked:
-        interrupt(node, folder, user)
-        check(shown(node, user)["state"] != "active" and rcpt_code(node, user) == 250, shown(node, user))
-    r = node.ctl("restore", folder, "--user", locked, ok=False)
-    check(r.returncode == 1 and "Re-created" in r.stdout and "share them again" in r.stdout, r)
-    node.ctl("upgrade", "finalize", "--yes")
-    node.ctl("restore", folder, "--user", active)
+        check(shown(node, user)["state"] != "active", shown(node, user))
+        node.ctl("restore", folder, "--user", user)
     Imap(node, active).logout()
     refused(node, "imap", PASSWORD, user=locked)
     check(counts(node, active) == counts(node, locked) == {"Drafts": 1, "Work": 1}, counts(node, locked))
@@ -170,4 +175,4 @@ def run(t):
         user_add(cluster.nodes[0], user)
     crossings(t, cluster, folder)
     abandoned(cluster, folder)
-    before_finalize(t, folder)
+    interrupted_in_format_4(t)

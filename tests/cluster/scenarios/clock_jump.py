@@ -1,13 +1,12 @@
 """Clock jumps destroy nothing and stop no schedule, across failovers and restarts, until the operator confirms one."""
 import imaplib
 import json
-import shutil
 import time
 
 from support import s3_memory
 from support.api import Api
 from support.clock import DAY, clocks_give, start
-from support.cluster import TOP, check, wait_for
+from support.cluster import check, wait_for
 from support.health import holds_for, lead, wait_alert, wait_metric, wait_no_problem, wait_problem
 from support.mail import Imap, until
 from support.mailctl import queue
@@ -158,23 +157,7 @@ class Scenario:
         self.check_date(0)
 
 
-def before_finalize(t):
-    """A rollback to 0.5.0 must find neither an open jump nor a record of one."""
-    folder = t.folder("0.5.0")
-    shutil.unpack_archive(f"{TOP}/tests/cluster/releases/0.5.0.tar.xz", folder)
-    cluster = t.woken(folder)
-    node = cluster.nodes[0]
-    clock = clocks_give(t, cluster)[node.name]
-    clock.advance(2 * DAY)
-    node.ctl("domain", "add", "ahead.example")
-    node.ctl("upgrade", "finalize", "--yes")
-    clock.advance(DAY)
-    wait_metric(node, "clock_jump_seconds", lambda value: abs(value - DAY) < HOUR, 60)  # only the second jump is held back
-    node.stop()
-
-
 def run(t):
-    before_finalize(t)
     with s3_memory.endpoint() as url:
         s = Scenario(t, url)
         for step in (s.one_wrong_clock, s.deadlines_set_while_behind, s.majority_ahead, s.off_for_a_week, s.wrong_time_confirmed):

@@ -1,12 +1,10 @@
 """Cold mail with long headers, on a node that never had it: lists need no bucket, and every way of reading many messages takes few
-round trips and gives the same bytes as before. With --old, the cluster starts on that release, is rolled back once, and is upgraded."""
+round trips and gives the same bytes as before."""
 import base64
-import os
 import pathlib
 import random
 
 from support import s3
-from support.builds import Build
 from support.client_fetches import LISTS
 from support.cluster import check, wait_for
 from support.jmap import Jmap
@@ -101,10 +99,9 @@ def readers(t, source, user):
     }
 
 
-def restart(cluster, node, build=None):
+def restart(node):
     """Empties its caches."""
     node.stop()
-    cluster.env.update(build.env if build else {})
     node.start()
     wait_for(node.ready, 60, f"{node.name} does not serve")
 
@@ -115,26 +112,12 @@ def lists_are_local(bucket, node, user, expected):
                  lambda: f"lists without the bucket: {imap(node, user, LOCAL)!s:.300}", every=0.3)
 
 
-def versions_change(t, cluster, bucket, user, expected):
-    first, new = cluster.nodes
-    present = Build(os.path.join(t.build, "maild"))
-    for node, build in (first, present), (new, Build(t.args.old)), (new, present):
-        restart(cluster, node, build)
-        lists_are_local(bucket, new, user, expected)
-    wait_for(lambda: first.ctl("upgrade", "finalize", "--yes", ok=False).returncode == 0, 60, "the upgrade cannot be finalized", every=0.5)
-    with bucket.proxy.fault("down"):
-        wait_for(lambda: isinstance(imap(new, user, ["FETCH * BODY.PEEK[HEADER]"]), ImapNo), 60, "the headers are not converted", every=0.3)
-    lists_are_local(bucket, new, user, expected)
-    t.say("lists need no bucket with mixed versions, after a rollback and after the conversion")
-
-
-def jmap_list_is_local(t, bucket, node, user):
-    """Release 0.5.0 does not send previews to a new node."""
+def jmap_list_is_local(bucket, node, user):
     with bucket.proxy.fault("down"):
         emails = Jmap(node, user).call("Email/get", ids=None, properties=["references", "preview"])["list"]
         check(len(Jmap(node, user).call("Email/query", filter={"header": ["List-Id", "list3"]})["ids"]) == COUNT // 5, "a header search")
     check(sorted(e["references"] for e in emails) == sorted([f"{n // 2}@example.org"] for n in UIDS), "the references differ")
-    check(t.args.old or {e["preview"] for e in emails} == {f"Kind regards from number {n}." for n in UIDS}, "the previews differ")
+    check({e["preview"] for e in emails} == {f"Kind regards from number {n}." for n in UIDS}, "the previews differ")
 
 
 def scattered_mail_is_read_in_parallel(bucket, node, user, other):
@@ -154,13 +137,12 @@ def client_may_leave(cluster, bucket, node, other):
         c.begin("FETCH 1:* BODY.PEEK[]")
         fault.wait()
         c.close()
-        restart(cluster, node)
+        restart(node)
 
 
 def run(t):
     bucket = s3.start(t).bucket("mail")
-    cluster = t.cluster(nodes=1, env=Build(t.args.old).env if t.args.old else {},
-                        settings=["store.snapshot_threshold=16", "store.snapshot_trailing=16"])
+    cluster = t.cluster(nodes=1, settings=["store.snapshot_threshold=16", "store.snapshot_trailing=16"])
     first, (user, other) = cluster.nodes[0], cluster.add_users(2)
     fill(first, user, other)
     ways = readers(t, first, user)
@@ -171,26 +153,22 @@ def run(t):
     wait_for(lambda: s3.storage_status(first)["cold_bodies"] > COUNT + SCATTERED, 120, "the mail does not move to the bucket")
     cluster.machines_add(1)
     new = cluster.nodes[1]
-    cluster.env.update(Build(os.path.join(t.build, "maild")).env if t.args.old else {})
     join(cluster, first, new)
     wait_for(new.ready, 120, f"{new.name} does not serve")
     lists_are_local(bucket, new, user, lists)
-    if t.args.old:
-        versions_change(t, cluster, bucket, user, lists)
-    else:
-        check(new.metric("merlion_cold_index_bytes") < 1000 * (COUNT + SCATTERED), "the cold index keeps the bulky fields")
-    jmap_list_is_local(t, bucket, new, user)
+    check(new.metric("merlion_cold_index_bytes") < 1000 * (COUNT + SCATTERED), "the cold index keeps the bulky fields")
+    jmap_list_is_local(bucket, new, user)
     for name, read in ways.items():
-        restart(cluster, new)
+        restart(new)
         before = bucket.proxy.count("GET", "packs/")
         check(read(new) == expected[name], f"{name}: the result differs from that of hot mail")
         requests = bucket.proxy.count("GET", "packs/") - before
         t.say(f"{name}: {requests} requests for {COUNT} messages")
         check(0 < requests <= COUNT // 10, f"{name}: {requests} requests")
-    restart(cluster, new)
+    restart(new)
     scattered_mail_is_read_in_parallel(bucket, new, user, other)
     client_may_leave(cluster, bucket, new, other)
-    restart(cluster, cluster.nodes[1])
+    restart(cluster.nodes[1])
     with bucket.proxy.fault("down"):
         error = Jmap(cluster.nodes[1], user).error("Email/query", filter={"header": ["X-Antispam", "zq"]})
         check(error == "serverUnavailable", f"a search that needs the bucket while it is down: {error}")

@@ -6,15 +6,13 @@ import email
 import json
 import os
 import re
-import shutil
 import zipfile
 
 from support.api import Api
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, Smtp
 from support.mailctl import ask
-from support.meetings import meeting
 from support.sink import Behaviour, Sink
 from support.submit import Submit
 from support.web import Page, origin
@@ -336,33 +334,6 @@ def phishing_report(page, node, administrator, user):
     page.find("button", "Purge all matches")
 
 
-def purge_before_finalize(t):
-    folder, user = t.folder("0.7.0"), "ann@early.example"
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.7.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node = cluster.nodes[0]
-    node.ctl("domain", "add", "early.example")
-    node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
-    node.ctl("role", "grant", user, "administrator")
-    imap = Imap(node, user)
-    imap.append("INBOX", f"From: {PHISHER}\r\nContent-Type: text/calendar; method=REQUEST\r\n\r\n{meeting('a', PHISHER, [user])}".encode())
-    imap.logout()
-    page = Page(t, cluster)
-    sign_in(page, node, user)
-    open_screen(page, "Search and purge")
-    page.fill("From", PHISHER)
-    page.click("button", "Search")
-    page.click("button", "Purge all matches")
-    page.see("Their events stay in the calendars")
-    page.click("button", "Purge")
-    page.see("Purged 1 message")
-    page.see("Their events stay in the calendars")
-    page.click("button", "Undo")
-    page.see("Restored 1 message")
-    page.end()
-
-
 def partly_done(page, cluster, user):
     """Without one node, mailctl, the API, the console and the audit log all say that its sessions may be left."""
     node = cluster.nodes[0]
@@ -385,7 +356,6 @@ def partly_done(page, cluster, user):
 
 
 def run(t):
-    purge_before_finalize(t)
     cluster = t.cluster()
     node = cluster.nodes[0]
     users = cluster.add_users(2)

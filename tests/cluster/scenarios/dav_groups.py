@@ -1,11 +1,10 @@
 """Calendars that are shared with a list, the domain or a shared mailbox's members, and secret links to calendars."""
 import json
 import os
-import shutil
 
 from support.api import Api
 from support.checks import same
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, check, wait_for
 from support.dav import ACCESS, Dav, event, hrefs, share
 from support.dav_access import attempts, calendar_fill, received
 from support.mailctl import ask, fails
@@ -182,22 +181,14 @@ def life_cycle(t, w, link):
 
 
 def holidays(t):
-    """The guide's example, in a cluster that is being upgraded."""
-    directory = t.folder("0.6.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.6.0.tar.xz"), directory)
-    cluster = t.woken(directory)
-    cluster.wait_well()
-    node = cluster.nodes[0]
+    """The guide's example."""
+    node = t.cluster(nodes=1).nodes[0]
     node.ctl("domain", "add", "firm.example")
     for name in "hr", "ann":
         user_add(node, f"{name}@firm.example")
     node.ctl("calendar", "import", "-", "--user", "hr@firm.example", "--into", "Holidays", text=event("day", summary="Deepavali"))
     name, = (c["name"] for c in ask(node, "calendar", "list", "hr@firm.example")["collections"] if c["display_name"] == "Holidays")
-    words = "calendar", "share", "hr@firm.example", "*@firm.example", "--calendar", name
-    for command in words, ("settings", "set", "sharing.links", "yes"):
-        fails(node, "finalize", *command)
-    node.ctl("upgrade", "finalize", "--yes")
-    node.ctl(*words)
+    node.ctl("calendar", "share", "hr@firm.example", "*@firm.example", "--calendar", name)
     ann = Dav(node, "ann@firm.example")
     check("Deepavali" in ann.get(*received(ann, ann.calendars)), "the holidays")
 

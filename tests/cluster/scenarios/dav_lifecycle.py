@@ -1,9 +1,9 @@
-"""Calendars and contacts as a part of the account: quota, undelete, legal hold, rename, removal, restores and the upgrade."""
+"""Calendars and contacts as a part of the account: quota, undelete, legal hold, rename, removal and restores."""
 import os
 import re
 import shutil
 
-from support.cluster import TOP, check, wait_for
+from support.cluster import check, wait_for
 from support.dav import Dav, calendar, card, event, prop, refusal
 from support.jmap import HttpError
 from support.mailctl import ask, fails
@@ -164,20 +164,11 @@ def user_restores(node, ann, bob, work, folder):
     return before, token
 
 
-def before_finalize(t, folder, work, expected):
-    directory = t.folder("0.5.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.5.0.tar.xz"), directory)
-    cluster = t.woken(directory)
-    cluster.wait_well()
-    node = cluster.nodes[0]
+def another_cluster(t, folder, work, expected):
+    node = t.cluster(nodes=1).nodes[0]
     node.ctl("domain", "add", DOMAIN)
-    leaves_out(node, "were NOT restored", "restore", folder, "--user", ANN)
+    node.ctl("restore", folder, "--user", ANN)
     ann = Dav(node, ANN)
-    check(ann.put(work + "a.ics", event("a")).status == 503, "a write before the upgrade is finalized")
-    refusal = node.ctl("calendar", "import", "-", "--user", ANN, text=event("a"), ok=False).stderr
-    check("upgrade finalize" in refusal, f"an import before the upgrade is finalized: {refusal}")
-    node.ctl("user", "export", ANN, f"{t.dir}/unfinalized")
-    node.ctl("upgrade", "finalize", "--yes")
     ann.put(ann.contacts + "early.vcf", card("early", "Early")).ok()
     node.ctl("restore", folder, "--user", ANN)
     check(contents(Dav(node, ANN))[work] == expected[work], "URLs and ETags in another cluster")
@@ -208,4 +199,4 @@ def run(t):
     node.start()
     cluster.wait_well()
     check(contents(ann) == before and token_refused(ann, token), "the restore of the cluster")
-    before_finalize(t, folder, work, before)
+    another_cluster(t, folder, work, before)

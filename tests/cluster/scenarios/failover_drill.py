@@ -3,14 +3,13 @@ the death of nodes, the loss of a zone, and the schedule."""
 import contextlib
 import json
 import os
-import shutil
 import socket
 import subprocess
 import threading
 import time
 
 from support.alerts import Hooks
-from support.cluster import TOP, check, wait_for
+from support.cluster import check, wait_for
 from support.health import wait_job_result
 from support.mailctl import outcome
 from support.probe import probe_start, probed_cluster, server_setting, trusting_cluster, wait_probe
@@ -217,15 +216,6 @@ def deaths(t, cluster):
     t.say("a node that was not really away fails the drill")
 
 
-def before_finalize(t):
-    folder = t.folder("0.7.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.7.0.tar.xz"), folder)
-    node = t.woken(folder).nodes[0]
-    wait_for(node.ready, 60, "the node does not serve")
-    r = node.ctl("cluster", "drill", "--yes", ok=False)
-    check(r.returncode and "upgrade finalize" in r.stderr and "upgrade finalize" in refusal(node), r)
-
-
 def only_node(t):
     """A change of the time zone stands for the next day."""
     node = trusting_cluster(t, nodes=1).nodes[0]
@@ -294,6 +284,5 @@ def run(t):
         cancel(t, cluster)
         deaths(t, cluster)
         restored(t, cluster)
-        before_finalize(t)
         only_node(t)
         zone(t)

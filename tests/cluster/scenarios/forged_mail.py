@@ -1,9 +1,7 @@
 """Mail that spoofs a local domain is junked or rejected, trusted lists get past DMARC, and the DNS check advises the next policy."""
 import gzip
 import json
-import os
 import re
-import shutil
 import smtplib
 import time
 from email.message import EmailMessage
@@ -11,7 +9,7 @@ from email.policy import SMTP
 
 from support import upgrading
 from support.checks import same
-from support.cluster import PASSWORD, TOP, check, needs, wait_for
+from support.cluster import PASSWORD, check, needs, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.mail import Imap
@@ -244,27 +242,6 @@ def advice(w):
     expect(None)
 
 
-def before_finalize(t):
-    """A node of 0.4.0 would ignore the action, and take a trust entry for a block."""
-    folder = t.folder("0.4.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.4.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node = cluster.nodes[0]
-    lines = [{"impostors": "junk"}, {"impostors_except": ["a.example"]}]
-    lines += [{"spoofing": "junk"}, {"spoofing_except": ["a.example"]}, {"sender_rules": {"a.example": "allow", "b.example": "trust"}}]
-    changes = [("domain spoofing cluster junk", None), ("sender trust a.example", None), ("domain impostors cluster junk", None)]
-    changes += [("apply - --yes", json.dumps({"cluster": True, **line})) for line in lines]
-    for words, text in changes:
-        r = node.ctl(*words.split(), text=text, ok=False)
-        check(r.returncode and "mailctl upgrade finalize" in r.stderr, f"{words} {text} in format 3: {r.stdout}{r.stderr}")
-    node.ctl("upgrade", "finalize", "--yes")
-    state = json.loads(node.ctl("domain", "spoofing", "cluster", "--json").stdout)
-    check(state["effective"] == "junk", f"after the upgrade: {state}")
-    for words, text in changes:
-        node.ctl(*words.split(), text=text)
-
-
 def upgraded(t):
     """The default begins with finalize, which lists the domains that have no action."""
     cluster = upgrading.previous_cluster(t)
@@ -278,6 +255,9 @@ def upgraded(t):
     same((effective(), upgrading.affected(node)["spoofing-junked"]), (["off", "off"], ["example.org"]), "before finalize")
     upgrading.finalize(cluster)
     same(effective(), ["junk", "off"], "after finalize")
+    for line in {"spoofing": "reject", "spoofing_except": ["a.example"]}, {"sender_rules": {"a.example": "allow", "b.example": "trust"}}:
+        node.ctl("apply", "-", "--yes", text=json.dumps({"cluster": True, **line}))
+    same(effective(), ["reject", "off"], "after apply")
 
 
 def run(t):
@@ -286,5 +266,4 @@ def run(t):
     for part in (actions, scripts, disguises, exemptions, trusted_lists, other_domains, advice):
         part(w)
         t.say(part.__name__)
-    before_finalize(t)
     upgraded(t)

@@ -1,21 +1,20 @@
-"""The sender verdict: only a delivery records it, copies and restores keep it, and it waits for format 4.
+"""The sender verdict: only a delivery records it, and copies and restores keep it.
 
 python3-dkim signs the messages."""
 import functools
 import json
-import os
-import shutil
 import time
 
 from support import rspamd
 from support.checks import same
-from support.cluster import PASSWORD, TOP, free_base, wait_for
+from support.cluster import PASSWORD, free_base, wait_for
 from support.dkim_keys import dkim_keys, dkim_sign
 from support.dns import Dns
 from support.jmap import Jmap
 from support.mail import Imap, Smtp
 from support.smtp import send
 from support.submit import Submit
+from support.upgrading import in_format_of
 
 DOMAIN = "verdict.example"
 ANN, BOB, CAROL, TEAM = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "carol", "team"))
@@ -188,26 +187,18 @@ def reporters(node):
 
 
 def upgraded(t, backup):
-    """A node of 0.4.0 cannot read a summary with a verdict. Reports that were authenticated by their header stay so."""
-    folder = t.folder("0.4.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.4.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node = cluster.nodes[0]
-    users_add(node)
-    report_append(node, "old.example")
-    second = int(time.time())
-    same(reporters(node), {"old.example": True}, "reports in format 3")
-    submit(node, message("Before", BOB))
-    node.ctl("restore", backup, "--user", CAROL, "--into-new-account")
-    wait_for(lambda: time.time() > second + 2, 30, "the clock stands still")  # the activation is recorded in seconds
-    node.ctl("upgrade", "finalize", "--yes")
+    """Mail of format 3 has no verdict. Reports that were authenticated by their header stay so."""
+    with in_format_of(t, "0.4.0") as node:
+        users_add(node)
+        report_append(node, "old.example")
+        second = int(time.time())
+        submit(node, message("Before", BOB))
+        wait_for(lambda: time.time() > second + 2, 30, "the clock stands still")  # the activation is recorded in seconds
     submit(node, message("After", BOB))
     node.ctl("restore", backup, "--user", ANN, "--into-new-account")
     report_append(node, "new.example")
     expect(node, {"Before": None, "After": LOCAL, "Signed": PASS, "Appended": None})
-    expect(node, {"Noted": None}, CAROL)
-    same(reporters(node), {"old.example": True, "new.example": False}, "reports in format 4")
+    same(reporters(node), {"old.example": True, "new.example": False}, "reports after the upgrade")
 
 
 def run(t):

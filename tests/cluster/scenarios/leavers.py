@@ -2,11 +2,10 @@
 import contextlib
 import json
 import os
-import shutil
 import subprocess
 
 from support.api import Api
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, check, wait_for
 from support.credentials import Provider
 from support.ldap import Slapd
 from support.mail import Imap, Smtp
@@ -395,22 +394,6 @@ def restores(t, cluster):
     check(lee in targets(node, TEAM) and count(node, lee) == 1, targets(node, TEAM))
 
 
-def before_finalize(t):
-    """Nodes of 0.4.0 would admit a leaver or a shared mailbox once it is unlocked, and no old address."""
-    folder = t.folder("0.4.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.4.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node, user = cluster.nodes[0], "ann@gate.example"
-    node.ctl("domain", "add", "gate.example")
-    user_add(node, user)
-    for words in [("user", "leave", user), ("share", "create", "desk@gate.example", user),
-                  ("user", "rename", user, "new@gate.example", "--keep-login", "1d"), ("user", "old-login", user, "--until", "1d")]:
-        fails(node, "requires a finalized upgrade", *words)
-    r = node.ctl("apply", "-", text=json.dumps({"user": user, "shared_mailbox": True}), ok=False)
-    check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply: {r.stdout}{r.stderr}")
-
-
 def run(t):
     cluster = t.cluster(settings=["limits.password_cost=1"])
     node = cluster.nodes[0]
@@ -421,6 +404,6 @@ def run(t):
     for step, *arguments in [(leave_and_undo, cluster), (changes_meanwhile, node), (deletion, t, node), (customers, node),
                              (export_conditions, t, node), (weaker_lock, node),
                              (shared_mailbox, node), (old_logins, t, node), (csv_aliases, t, node), (directory, t, node),
-                             (through_deaths, cluster), (refused_step, node), (restores, t, cluster), (before_finalize, t)]:
+                             (through_deaths, cluster), (refused_step, node), (restores, t, cluster)]:
         step(*arguments)
         t.say(step.__name__.replace("_", " "))

@@ -3,7 +3,6 @@ import contextlib
 import itertools
 import os
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -18,6 +17,7 @@ from support.mailctl import ask, fails
 from support.managesieve import ManageSieve
 from support.restore import restored_node
 from support.submit import message
+from support.upgrading import in_format_of
 from support.users import password_set, user_add
 from support.web_logins import logged_in
 
@@ -281,19 +281,15 @@ def restored_leaver(t, node):
 
 def secured_by_old_release(t):
     """In format 4, a revocation leaves the same trace as `user secure` of 0.5.0."""
-    folder = t.folder("0.5.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.5.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node, doubtful, revoked = cluster.nodes[0], "ann@gate.example", "bob@gate.example"
-    node.ctl("domain", "add", "gate.example")
-    for user in doubtful, revoked:
-        user_add(node, user)
-        node.ctl("user", "forward", user, FAR)
-        node.ctl("sieve", "put", user, "rules", "-", "--activate", text="keep;")
-        node.ctl("user", "leave", user)
-    node.ctl("user", "credentials", "revoke", doubtful, "--yes")
-    node.ctl("upgrade", "finalize", "--yes")
+    doubtful, revoked = "ann@gate.example", "bob@gate.example"
+    with in_format_of(t, "0.5.0") as node:
+        node.ctl("domain", "add", "gate.example")
+        for user in doubtful, revoked:
+            user_add(node, user)
+            node.ctl("user", "forward", user, FAR)
+            node.ctl("sieve", "put", user, "rules", "-", "--activate", text="keep;")
+            node.ctl("user", "leave", user, "--yes")
+        node.ctl("user", "credentials", "revoke", doubtful, "--yes")
     for user, wanted in (doubtful, (None, None, True)), (revoked, ([FAR], "rules", False)):
         node.ctl("user", "credentials", "revoke", user, "--yes")
         said = node.ctl("user", "reinstate", user).stdout

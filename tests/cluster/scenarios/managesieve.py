@@ -3,11 +3,10 @@ import base64
 import json
 import os
 import re
-import shutil
 import subprocess
 import types
 
-from support.cluster import PASSWORD, TOP, check, free_base, wait_for
+from support.cluster import PASSWORD, check, free_base, wait_for
 from support.dovecot import Dovecot
 from support.mail import Imap, Smtp
 from support.managesieve import ManageSieve, literal, plain
@@ -166,22 +165,6 @@ def proxy_and_user_limit(cluster, user):
     second.close()
 
 
-def before_finalize(t):
-    folder = t.folder("0.3.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.3.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node = cluster.nodes[0]
-    with open(os.path.join(folder, "was.json")) as f:
-        client = ManageSieve(node, json.load(f)["users"][0], cluster.tls)
-    for command in (b"LISTSCRIPTS", b'PUTSCRIPT "a" "keep;"', b'SETACTIVE ""'):
-        reply = client.do(command)
-        check(reply.status == "NO" and "mailctl upgrade finalize" in reply.text, f"{command!r} below format 3: {reply}")
-    node.ctl("upgrade", "finalize", "--yes")
-    client.ok(b'PUTSCRIPT "a" "keep;"')
-    client.close()
-
-
 def run(t):
     cluster = t.cluster(settings=["limits.password_cost=1"])
     ann, bob, cat = cluster.add_users(3)
@@ -195,4 +178,3 @@ def run(t):
     drain(cluster, ann)
     proxy_and_user_limit(cluster, ann)
     t.say("limits, warnings and the end of sessions")
-    before_finalize(t)

@@ -2,18 +2,16 @@
 import json
 import math
 import os
-import shutil
 import time
 
-from support.builds import Build
-from support.cluster import TOP, check
+from support.cluster import check
 from support.faulty_imap import text_of
-from support.hand_in import HandIn
 from support.mail import Imap
 from support.mail_import import DOMAIN, add_user, named, run_import, write_maildir
 from support.provider_import import Move, run_cases
 from support.providers import Folder, GoogleWorkspace, Microsoft365
-from support.repeated_import import ALLOW, TWENTY, VALIDITY, Sources, append, expect, in_inbox, own
+from support.repeated_import import ALLOW, TWENTY, Sources, append, expect, in_inbox, own
+from support.upgrading import in_format_of
 
 
 def expect_with_local(move):
@@ -227,77 +225,26 @@ def subscriptions(t, node):
     client.logout()
 
 
-def requests_of_0_5_0(t, node):
-    """What mailctl 0.5.0 sends in a repeated import, between two imports by this release."""
-    user, path = add_user(node, "released"), Sources(t, "released").maildir(own(range(1, 5)))
-    run_import(node, path, user, status=0, messages=4)
-    x, uids = HandIn(node, user), {"from": 1, "to": 4}
-    follow = {"follow": [1, 0, 0, 3, 0, 1, 4, 0, 0], "keywords": ["work"], "follows": True, **uids}
-    for is_dry in True, False:
-        for line, wanted in (({"mailbox": "INBOX", "uidvalidity": VALIDITY, "look": is_dry}, {"mirrored": 4, "follows": True}),
-                             ({"survey": [1, 3, 4], **uids}, {"missing": 1, "last_missing": 2, "large": False}),
-                             (follow, {"changed": 1, "expunged": 1, "follows": True, "lacks": []})):
-            said = x.say(line)
-            check(wanted.items() <= said.get("data", {}).items(), said)
-    os.remove(f"{path}/cur/1700000002.old:2,")
-    run_import(node, path, user, "--last", status=0, already_present=3, changed=1, removed=0)
-    in_inbox(node, user, "STORE 1 +FLAGS (\\Flagged)")
-    check(not x.say({**follow, "follow": [1, 0, 0]})["ok"], "a mailbox that is in use is still mirrored")
-    expect(node, user, [1, 3, 4], [1])
-
-
-def mixed_releases(t):
-    """With --old: its mailctl and this node, and the reverse."""
-    old = Build(t.args.old)
-    for name, env, mailctl_build in ("new-node", {}, os.path.dirname(old.path)), ("old-node", old.env, t.build):
-        cluster = t.cluster(nodes=1, env=env)
-        node, sources = cluster.nodes[0], Sources(t, name)
-        node.ctl("domain", "add", DOMAIN)
-        user, rest = add_user(node, name), [*range(1, 10), *range(11, 22)]
-        cluster.build = mailctl_build
-        run_import(node, sources.maildir(own(TWENTY)), user, status=0, messages=20)
-        run_import(node, sources.maildir(own(range(1, 4)), TWENTY), user, already_present=3, not_removed=17)
-        path = sources.maildir(own(rest), flags="F")
-        run_import(node, path, user, "--last", status=0, already_present=19, messages=1, changed=19, removed=1)
-        expect(node, user, rest, rest)
-        append(node, user, 0)
-        run_import(node, sources.maildir(own([*rest, 22]), flags="F"), user, status=0, already_present=20, messages=1)
-        cluster.build = t.build
-        run_import(node, sources.maildir(own([*rest, 22]), flags="F"), user, "--last", status=int(bool(env)), already_present=21)
-
-
-def new_routes(node, is_finalized):
-    """0.5.0 would ignore all routes."""
+def new_routes(node):
     for route in f"@{DOMAIN} tls=may", "* auth=password", "* dkim=rsa", "* rewrite=yes", "a.example user=u password=" + "x" * 256:
         for words in ("settings", "set", "queue.routes", route), ("settings", "add", "queue.routes", *route.split()), ("apply", "-"):
-            r = node.ctl(*words, text=json.dumps({"setting": "queue.routes", "value": route}), ok=False)
-            check(r.returncode == 0 if is_finalized else r.returncode and "finalized upgrade" in r.stdout + r.stderr, r)
+            node.ctl(*words, text=json.dumps({"setting": "queue.routes", "value": route}))
 
 
-def across_finalize(t):
-    """Format 4 saves no message map. Renumbered mail that the source has deleted is then reported, also after finalizing."""
-    folder = t.folder("0.5.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.5.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node = cluster.nodes[0]
+def begun_in_format_4(t):
+    """Format 4 saves no message map. Renumbered mail that the source has deleted is then reported, also after the upgrade."""
     with Microsoft365() as provider:
-        move = Move(t, node, "upgraded", provider)
-        mail = provider.populate(move.user, 20)
-        move.run()
-        append(node, move.user, 0)
-        later = [provider.add(move.user, "INBOX") for _ in range(3)]
-        move.run(messages=3)
-        later[1].flags = mail[0].flags = {"\\Seen"}
-        provider.file(move.user, mail[2])
-        move.run("--last", messages=0, changed=2, removed=1)
-        provider.file(move.user, later[2])
-        move.run("--last", ALLOW, status=1, differences=1)
-        new_routes(node, False)
-        r = node.ctl("migration", "start", DOMAIN, provider.url, "--oauth-file", move.path, ok=False)
-        check(r.returncode and "finalize" in r.stderr, r)
-        node.ctl("upgrade", "finalize", "--yes")
-        new_routes(node, True)
+        with in_format_of(t, "0.5.0") as node:
+            move = Move(t, node, "upgraded", provider)
+            mail = provider.populate(move.user, 20)
+            move.run()
+            append(node, move.user, 0)
+            later = [provider.add(move.user, "INBOX") for _ in range(3)]
+            move.run(messages=3)
+            later[1].flags = mail[0].flags = {"\\Seen"}
+            provider.file(move.user, mail[2])
+            move.run("--last", messages=0, changed=2, removed=1)
+            provider.file(move.user, later[2])
         for _ in range(2):
             move.run("--last", ALLOW, status=1, differences=1)
         in_inbox(node, move.user, "STORE * +FLAGS (\\Deleted)", "EXPUNGE")
@@ -337,7 +284,5 @@ def run(t):
     files_without_uids(t, node)
     files_at_another_path(t, node)
     subscriptions(t, node)
-    requests_of_0_5_0(t, node)
-    across_finalize(t)
-    if t.args.old:
-        mixed_releases(t)
+    new_routes(node)
+    begun_in_format_4(t)

@@ -1,14 +1,13 @@
 """Mail for a paired cluster's domain: its owner judges inbound mail during the session, and queued mail goes over the link."""
 import json
-import shutil
 
 from support.checks import same
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import check, wait_for
 from support.jmap import Jmap
 from support.mail import Smtp, dot_stuff
 from support.meetings import Person, answered, becomes, meeting, params
 from support.pair_mail import ANN, BOB, SAM, begin, data, reply_lost, traced, worlds
-from support.pairing import pair, wait_linked, wait_route
+from support.pairing import wait_linked, wait_route
 from support.smtp import say, send
 from support.submit import Submit, message
 
@@ -353,31 +352,6 @@ def revoked(_, b, link):
     check("pong@b.example" in b.ctl("pair", "revoke", "a", "--yes").stdout, "a revocation does not name what the peer still refers to")
 
 
-def old_peer(t, b):
-    """A cluster of format 5 follows after its upgrade. Until then, only what it forwards to a reassigned address is refused."""
-    folder = t.folder("old")
-    shutil.unpack_archive(f"{TOP}/tests/cluster/releases/0.6.0.tar.xz", folder)
-    cluster = t.woken(folder)
-    old, sender, user = cluster.nodes[0], "pat@old.example", b.user("reused@b.example")
-    wait_for(old.ready, 60, "the old cluster does not serve")
-    old.ctl("settings", "set", "queue.routes", f"* host=[127.0.0.1]:{b.remote.port} tls=none")  # it was on hold
-    old.ctl("domain", "add", "old.example")
-    old.ctl("user", "add", sender, "--password-stdin", text=PASSWORD + "\n")
-    pair(cluster, b.cluster, ("old", "b"))
-    wait_route(cluster, "b.example", "b")
-    old.ctl("alias", "add", "team@old.example", user, BOB)
-    b.ctl("user", "remove", user, "--yes")
-    b.user(user)
-    for name, to in ("old-alias", "team@old.example"), ("old-direct", user):
-        send(Submit(old, sender), sender, [to], message(name, sender, to))
-    wait_for(lambda: b.inbox(BOB, "old-alias") and b.inbox(user, "old-direct"), 30, "the old cluster's mail does not arrive")
-    check(not b.inbox(user, "old-alias"), "the old cluster's alias reaches the next owner")
-    jobs = json.loads(b.ctl("node", "jobs", "--json").stdout)["jobs"]
-    check(not [job for job in jobs if job["name"] == "address-changes" and job.get("error")], f"an old peer is a failure: {jobs}")
-    old.ctl("upgrade", "finalize", "--yes")
-    wait_for(lambda: user not in old.ctl("alias", "show", "team@old.example").stdout, 60, "the upgraded cluster does not follow", every=0.5)
-
-
 def run(t):
     a, b, link = worlds(t)
     for part in (inbound, judged_by_the_owner, queued, spoofing, authors, lists, meetings, local_forwards, ties, retries, outage,
@@ -387,4 +361,3 @@ def run(t):
     for w in a, b:
         check(not w.remote.arrivals, f"mail has left the clusters: {[x.recipients for x in w.remote.arrivals]}")
         w.cluster.verify()
-    old_peer(t, b)

@@ -7,15 +7,15 @@ import json
 import os
 import re
 import shlex
-import shutil
 
 from support.api import Api
 from support.checks import same
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, check, wait_for
 from support.jmap import Jmap
 from support.mail import Imap, Smtp
 from support.mailctl import ask, fails
 from support.meetings import ANN, BOB, CAT, EVE, FAR, TEAM, Office, becomes, meeting, params, send_imip
+from support.upgrading import unpacked
 
 OTHER, SHARED = "other@sink.example", "accounts@example.org"
 SPF = {"sink.example": [("TXT", "v=spf1 ip4:127.0.0.0/8 -all")]}
@@ -235,9 +235,7 @@ def unreadable(t):
 
 
 def before_finalize(t):
-    folder = t.folder("0.7.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.7.0.tar.xz"), folder)
-    cluster = t.woken(folder)
+    cluster = t.woken(unpacked(t, "0.8.0"))
     cluster.wait_well()
     node, user = cluster.nodes[0], "ann@early.example"
     node.ctl("domain", "add", "early.example")
@@ -245,9 +243,8 @@ def before_finalize(t):
     imap = Imap(node, user)
     imap.append("INBOX", f"Subject: early\r\nContent-Type: text/calendar; method=REQUEST\r\n\r\n{meeting('early', FAR, [user])}".encode())
     imap.logout()
-    r = node.ctl("--json", "mail", "purge", "--subject", "early", "--yes", ok=False)
-    done = json.loads(r.stdout)
-    check(r.returncode == 1 and done["purged"] == 1 and "because the upgrade is not finalized" in done["incomplete"][0], done)
+    done = ask(node, "mail", "purge", "--subject", "early", "--yes")
+    same(done["purged"], 1, "a purge in format 7")
     node.ctl("upgrade", "finalize", "--yes")
     same(ask(node, *shlex.split(done["undo"])[1:])["restored"], 1, "the undo of a purge that has left no marks")
 

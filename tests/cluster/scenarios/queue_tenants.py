@@ -1,12 +1,10 @@
 """A forward never borrows another domain's name, and mail does not fall to users who were not meant to get it."""
 import json
 import smtplib
-import os
 import re
-import subprocess
 
 from support import jmap_sending, upgrading
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, check, wait_for
 from support.mail import Smtp
 from support.quarantine import count, quarantined
 from support.queue_world import LARGE, World
@@ -241,34 +239,18 @@ def expired_quarantine(w):
     check([len(a.data) < LARGE for a in w.sent("expired")] == [True], "a remote postmaster gets more than the report")
 
 
-def before_finalize(t, w):
-    """Forwards and scheduled mail in data format 4."""
-    folder = t.folder("0.5.0")
-    subprocess.run(["tar", "-C", folder, "-xJf", os.path.join(TOP, "tests/cluster/releases/0.5.0.tar.xz")], check=True)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    w.node, w.ctl = cluster.nodes[0], cluster.nodes[0].ctl
-    w.ctl("queue", "cancel", "--all", "--yes", ok=False)
-    w.set("queue.routes", f"* host=127.0.0.1:{w.remote.port} tls=none")
-    w.set("queue.srs", "auto")
-    postmaster = w.domain("a.example")
-    w.domain("bank.example")
-    w.ctl("user", "forward", w.user(ANN), "client@far.example")
-    forwarded(w, SRS, BOSS, ANN)
-    w.send("genuine", BOSS, ANN, user=BOSS)
-    left_as(w, "genuine", BOSS)
-
-    w.ctl("user", "quota", ANN, "1M")
-    ann = jmap_sending.User(w.node, ANN)
-    w.delayed = w.queue
-    _, item = jmap_sending.World.held(w, ann, "client@far.example")
-    name, later = ann.name, jmap_sending.envelope(ANN, BOSS, HOLDFOR="7200")
-    errors = [ann.send(f"To: {BOSS}", text=("x" * 98 + "\r\n") * 4000, envelope=later).get("type") for _ in range(2)]
-    check(errors == [None, "overQuota"], f"two scheduled messages of which one fits: {errors}")
-    w.ctl("user", "remove", ANN, "--yes")
+def scheduled_in_format_4(t, w):
+    """Such a message is not counted in its account's usage. It still leaves after the upgrade."""
+    with upgrading.in_format_of(t, "0.5.0") as node:
+        w.node, w.ctl, w.delayed = node, node.ctl, w.queue
+        w.ctl("queue", "cancel", "--all", "--yes", ok=False)
+        w.set("queue.routes", f"* host=127.0.0.1:{w.remote.port} tls=none")
+        w.domain("a.example")
+        ann = jmap_sending.User(node, w.user(ANN))
+        _, item = jmap_sending.World.held(w, ann, "client@far.example")
     w.ctl("queue", "release", item)
-    bounces = wait_for(lambda: jmap_sending.World.mail(w, postmaster, name), 60, "the postmaster is not told", every=0.3)
-    check(b"removed or locked" in bounces[0], f"a removed user's scheduled message: {bounces}")
+    wait_for(lambda: w.sent(ann.name), 60, "the scheduled message does not leave")
+    node.cluster.verify()
 
 
 def run(t):
@@ -285,5 +267,5 @@ def run(t):
         part(w)
         t.say(f"{part.__name__}: ok")
     w.cluster.verify()
-    before_finalize(t, w)
+    scheduled_in_format_4(t, w)
     postmaster_at_upgrade(t, w)

@@ -1,5 +1,4 @@
-"""The life of the full-text index with cold mail: moves, new nodes, corruption, a rebuild from the bucket, a removed user.
-With --old, the cluster starts on that release instead, and is upgraded with one rollback."""
+"""The life of the full-text index with cold mail: moves, new nodes, corruption, a rebuild from the bucket, a removed user."""
 import contextlib
 import json
 import os
@@ -7,7 +6,6 @@ import shutil
 from pathlib import Path
 
 from support import s3
-from support.builds import Build
 from support.cluster import check, wait_for
 from support.mail import Imap, ImapNo
 from support.members import join
@@ -17,9 +15,8 @@ COUNT = 80
 
 class World:
     def __init__(self, t):
-        self.t, self.bucket = t, s3.start(t).bucket("mail")
-        self.cluster = t.cluster(nodes=1, env=Build(t.args.old).env if t.args.old else {},
-                                 settings=["store.snapshot_threshold=16", "store.snapshot_trailing=16"])
+        self.bucket = s3.start(t).bucket("mail")
+        self.cluster = t.cluster(nodes=1, settings=["store.snapshot_threshold=16", "store.snapshot_trailing=16"])
         self.first, (self.user, filler) = self.cluster.nodes[0], self.cluster.add_users(2)
         with contextlib.closing(Imap(self.first, self.user)) as imap:
             for n in range(COUNT):
@@ -57,12 +54,6 @@ class World:
 
     def total(self, name):
         return sum(node.metric(f"merlion_texts_{name}_total") for node in self.joined)
-
-    def restart(self, node, build=None):
-        node.stop()
-        self.cluster.env.update(build.env if build else {})
-        node.start()
-        wait_for(node.ready, 60, f"{node.name} does not serve")
 
 
 def index_file(node):
@@ -121,47 +112,8 @@ def cold_index_failure_is_listed(w):
     check(node.metric('merlion_job_failures_total{name="cold-index"}') > 0, "the failure is not counted")
 
 
-def upgrade_in_place(w):
-    """From 0.6.0. This node has no bodies of cold mail."""
-    def links(*options):
-        r = node.ctl("mail", "search", "--json", "--text", "link7.example", *options, ok=False)
-        answer = json.loads(r.stdout)
-        is_partial = "link targets were not searched" in str(answer.get("incomplete"))
-        check(r.returncode == is_partial, r)
-        return [row["uid"] for row in answer["mail"]], is_partial
-    node, present = w.joined[0], Build(os.path.join(w.t.build, "maild"))
-    for _ in range(2):
-        w.wait_indexed(node)
-        with w.bucket.proxy.fault("down"):
-            before = index_file(node).read_bytes()
-            w.restart(node, present)
-            check(w.search(node) == w.search(node, "65550107") == [8], "mail is not found during the upgrade")
-            wait_for(lambda: index_file(node).read_bytes() != before and not node.metric("merlion_texts_backlog"), 60, "no conversion")
-            check(w.search(node) == w.search(node, "65550107") == [8] and links() == ([], True), "wrong results after the upgrade")
-        check(w.total("bucket_reads") == w.total("corrupt") == 0 and links("--all-links") == ([8], False), "the links are not read")
-        w.restart(node, Build(w.t.args.old))
-
-
-def upgrade(w):
-    node, present = w.joined[0], Build(os.path.join(w.t.build, "maild"))
-    for build in None, present, Build(w.t.args.old), present:
-        with w.bucket.proxy.fault("down"):
-            w.restart(node, build)
-            wait_for(lambda: w.search(node, "refrigerator") == [], 60, "the old filters are not used", every=0.3)
-        wait_for(lambda: w.search(node) == [8] and len(w.search(node, "of the 会议")) == COUNT, 60, "mail is not found", every=0.3)
-    for other in w.first, w.joined[1]:
-        w.restart(other, present)
-    wait_for(lambda: node.ctl("upgrade", "finalize", "--yes", ok=False).returncode == 0, 60, "cannot finalize", every=0.5)
-    w.wait_indexed(w.joined[1])
-    wait_for(lambda: not [path for n in w.cluster.nodes for old in ("cold-index/search", "texts/0*") for path in Path(n.data).glob(old)],
-             120, "old files stay")
-
-
 def run(t):
     w = World(t)
-    steps = [new_nodes_copy, corruption_is_repaired, bucket_is_read_once, removed_user_leaves, cold_index_failure_is_listed]
-    if t.args.old:
-        steps = [upgrade_in_place if Path(w.first.data, "texts/accounts").exists() else upgrade]
-    for step in steps:
+    for step in new_nodes_copy, corruption_is_repaired, bucket_is_read_once, removed_user_leaves, cold_index_failure_is_listed:
         step(w)
         t.say(step.__name__.replace("_", " "))

@@ -2,17 +2,16 @@
 import contextlib
 import json
 import os
-import shutil
 import subprocess
 import time
 
 from support.api import Api, Problem
-from support.cluster import PASSWORD, TOP, check, needs, wait_for
+from support.cluster import PASSWORD, check, needs, wait_for
 from support.credentials import Provider
 from support.dns import Dns
 from support.jmap import Jmap
 from support.ldap import Slapd
-from support.mailctl import ask, partly
+from support.mailctl import ask
 from support.managesieve import ManageSieve
 from support.oidc import token_login
 from support.sessions import login, refused, wait_closed
@@ -192,15 +191,10 @@ def login_problems(node):
     expect("locked", "domain-suspended", "protocols-off", "app-password-required")
 
 
-def before_finalize(t):
-    """Nodes of 0.4.0 would not enforce a revocation of OAuth tokens, nor a password history."""
-    folder, provider, user = t.folder("0.4.0"), Provider(t), "ann@gate.example"
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.4.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node = cluster.nodes[0]
+def directory_user(t, node):
+    """user secure revokes the OAuth tokens and the earlier password of a user whose password is the directory's."""
+    provider, user = Provider(t), "ann@gate.example"
     node.ctl("domain", "add", "gate.example")
-    node.ctl("domain", "add", "local.example")
     node.ctl("oidc", "set", "gate.example", "--issuer", provider.issuer, "--audience", "mail")
     with Slapd(t.folder("slapd")) as slapd:
         slapd.add_user("ann", user)
@@ -211,16 +205,10 @@ def before_finalize(t):
         slapd.set_password("ann", NEW)
         login(node, "imap", NEW, user)
         login(node, "imap", PASSWORD, user)
-        for finalized in False, True:
-            report = (ask if finalized else partly)(node, "user", "secure", user, "--yes")
-            check(report["oauth_tokens"] == finalized != ("finalize-upgrade" in codes(report["todo"])), report)
-            check(not report["password"] and "change-directory-password" in codes(report["todo"]), report)
-            node.ctl("user", "unlock", user)
-            check(token_login(node, user, token) == ("refused" if finalized else "accepted"), f"the token, finalized: {finalized}")
-            secret = Api.with_token(node, name="gate").call("user invite", address="new@local.example")["path"].rsplit("/", 1)[1]
-            node.ctl("token", "remove", "gate")
-            check(link_status(node, secret) == (404 if finalized else 200), f"a removed token's link, finalized: {finalized}")
-            node.ctl("upgrade", "finalize", "--yes")
+        report = ask(node, "user", "secure", user, "--yes")
+        check(report["oauth_tokens"] and not report["password"] and "change-directory-password" in codes(report["todo"]), report)
+        node.ctl("user", "unlock", user)
+        check(token_login(node, user, token) == "refused", "the earlier token is accepted")
         issued = int(time.time()) + 1
         check(token_login(node, user, provider.token(user, issued)) == "accepted", "a new token is refused")
         refused(node, "imap", PASSWORD, user=user)
@@ -242,5 +230,5 @@ def run(t):
     by_the_helpdesk(cluster)
     through_a_death(cluster)
     login_problems(node)
+    directory_user(t, node)
     cluster.verify()
-    before_finalize(t)

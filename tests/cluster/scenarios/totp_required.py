@@ -1,14 +1,12 @@
 """What a second factor guards and who needs one, with oathtool's codes: every way in which a password alone could act, roles,
 the policy and its report, apply, and the upgrade."""
 import json
-import os
-import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 from support import upgrading
 from support.api import PREFIX, Api
 from support.checks import equal
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, check, wait_for
 from support.jmap import SESSION, Jmap
 from support.ldap import Slapd
 from support.mailctl import ask
@@ -208,22 +206,6 @@ def export_and_bad_input(node):
         node.ctl(*line.split())
 
 
-def before_finalize(t):
-    """A node of 0.4.0 would not enforce it."""
-    folder = t.folder("0.4.0")
-    shutil.unpack_archive(os.path.join(TOP, "tests", "cluster", "releases", "0.4.0.tar.xz"), folder)
-    cluster = t.woken(folder)
-    cluster.wait_well()
-    node = cluster.nodes[0]
-    line = json.dumps({"cluster": True, "totp_required": ["all"]})
-    for words, text in (["user", "totp", "policy", "cluster", "all"], None), (["apply", "-", "--yes"], line):
-        r = node.ctl(*words, text=text, ok=False)
-        check(r.returncode and "mailctl upgrade finalize" in r.stderr, f"{words} in format 3: {r.stdout}{r.stderr}")
-    node.ctl("upgrade", "finalize", "--yes")
-    equal(require(node, "cluster")["effective"], STAFF)
-    equal(require(node, "cluster", "all")["effective"], ["all"])
-
-
 def upgrade(t):
     """The rules begin at finalize. The previous release's policy for single roles holds until then."""
     cluster = upgrading.previous_cluster(t, nodes=1, settings=["limits.password_cost=1"])
@@ -260,5 +242,4 @@ def run(t):
     require(a, "example.org", "none")
     by_enrollment(t, a, b)
     cluster.verify()
-    before_finalize(t)
     upgrade(t)

@@ -1,16 +1,14 @@
 """Contacts in the browser: editing beside a phone and through a failover, groups, completion, files, sharing and delegates.
 
-Without --quick also an address book of 10,000, and a cluster in the format of 0.5.0, which has no DAV."""
+Without --quick also an address book of 10,000."""
 import json
 import pathlib
 import re
-import shutil
 
 from support import contact_files
-from support.cluster import PASSWORD, TOP, check, wait_for
+from support.cluster import PASSWORD, check, wait_for
 from support.dav import Dav, calendar, card, event
 from support.png import png
-from support.web import Page, origin
 from support.webmail import ANN, BOB, CAROL, STRANGER, Webmail, message
 from support.webmail_faults import LOSE_RESPONSE, end_login
 from support.webmail_list import click_row, expect, keep_toasts
@@ -302,31 +300,7 @@ def chinese(w, page):
     finish(page, "放弃")
 
 
-def before_finalizing(t):
-    directory = t.folder("0.5.0")
-    shutil.unpack_archive(pathlib.Path(TOP, "tests/cluster/releases/0.5.0.tar.xz"), directory)
-    cluster = t.woken(directory)
-    cluster.wait_well()
-    node, page, user = cluster.nodes[0], Page(t, cluster), "early@example.sg"
-    node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
-    page.open(f"{origin(node, 'webmail')}/mail/#/contacts")
-    page.fill("Email address", user)
-    page.fill("Password", PASSWORD)
-    page.click("button", "Sign in")
-    page.see("once your administrator has finished the upgrade")
-    page.click("link", "Mail")
-    page.click("button", "Compose")
-    page.fill("To", "earl")
-    page.find("option", user)
-    node.ctl("upgrade", "finalize", "--yes")
-    page.click("link", "Contacts")
-    page.see("No contacts yet")
-    page.end()
-
-
 def run(t):
-    if not t.quick:
-        before_finalizing(t)
     w = Webmail(t, nodes=3)
     ann, bob, folder = Dav(w.node, ANN), Dav(w.node, BOB), pathlib.Path(t.folder("files"))
     fill_book(ann)

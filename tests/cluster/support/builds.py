@@ -10,6 +10,7 @@ from pathlib import Path
 from support.cluster import TOP, Skipped, check
 
 PREVIOUS, PREVIOUS_COMMIT = "0.8.0", "e510ab85"
+EVERY_FORMAT = "0.8.0", "e510ab85"  # the last release that serves clients in every earlier format
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "merlion/releases")
 # Without optimization, which would take three times as long, and without warnings, which a later compiler may add.
 COMPILE = """git archive "$0" | tar -x -C "$1" && cd "$1" &&
@@ -27,8 +28,11 @@ class Build:
 
 
 def previous_release():
-    """The directory with the previous release's maild and mailctl. The first call on a machine compiles them."""
-    version, commit = PREVIOUS, PREVIOUS_COMMIT
+    return release(PREVIOUS, PREVIOUS_COMMIT)
+
+
+def release(version, commit):
+    """The directory with that release's maild and mailctl. The first call on a machine compiles them."""
     if subprocess.run(["git", "cat-file", "-e", commit + "^{tree}"], cwd=TOP, capture_output=True).returncode:
         raise Skipped(f"there is no git history with release {version} (commit {commit})")
     CACHE.mkdir(parents=True, exist_ok=True)

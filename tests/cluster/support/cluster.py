@@ -234,10 +234,10 @@ class Cluster:
         self.nodes_read()
 
     @classmethod
-    def woken(cls, directory, base_port, preset):
+    def woken(cls, directory, base_port, preset, env=None):
         """One node, whose data folder lies in directory/data."""
         c = cls.__new__(cls)
-        c.dir, c.build, c.users, c.env = directory, os.path.join(TOP, "build", preset), [], dict(os.environ)
+        c.dir, c.build, c.users, c.env = directory, os.path.join(TOP, "build", preset), [], dict(os.environ, **(env or {}))
         made = devcluster.Cluster(directory)
         with open(made.state, "w") as f:
             json.dump({"nodes": 1, "base_port": base_port, "build": c.build, "set": []}, f)

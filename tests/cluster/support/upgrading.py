@@ -1,9 +1,13 @@
-"""A cluster that begins with the previous release, for what changes at the upgrade and at `mailctl upgrade finalize`."""
+"""Clusters that begin with an earlier release, for what changes at the upgrade and at `mailctl upgrade finalize`."""
+import contextlib
 import json
 import os
+import subprocess
 
-from support.builds import Build, previous_release
-from support.cluster import wait_for
+from support.builds import EVERY_FORMAT, Build, previous_release, release
+from support.cluster import TOP, wait_for
+
+RELEASES = os.path.join(TOP, "tests", "cluster", "releases")
 
 
 def previous_build():
@@ -13,6 +17,26 @@ def previous_build():
 def previous_cluster(t, **how):
     """As t.cluster, with the previous release's maild. node.ctl is today's mailctl."""
     return t.cluster(**{**how, "env": {**how.get("env", {}), **previous_build().env}})
+
+
+def unpacked(t, archive, name=None):
+    """A new directory with the contents of releases/ARCHIVE.tar.xz."""
+    folder = t.folder(name or archive)
+    subprocess.run(["tar", "-C", folder, "--no-same-owner", "-xJf", os.path.join(RELEASES, archive + ".tar.xz")], check=True)
+    return folder
+
+
+@contextlib.contextmanager
+def in_format_of(t, version):
+    """Yields the node of that release's archive, to store more in its format: inside the block, maild and mailctl are those of
+    EVERY_FORMAT. The node then restarts with today's build, which finalizes a format below 7 by itself."""
+    programs = release(*EVERY_FORMAT)
+    cluster = t.woken(unpacked(t, version), Build(os.path.join(programs, "maild")).env)
+    cluster.build = programs
+    cluster.wait_well()
+    yield cluster.nodes[0]
+    cluster.build = t.build
+    upgrade(cluster)
 
 
 def install(cluster, build, nodes=None):
