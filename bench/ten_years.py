@@ -185,10 +185,10 @@ class Trial:
         backup.mkdir()
         evict(self.data, self.node.pid())
         with self.measure("First backup, evicted", CPU, ELAPSED):
-            self.program("mailctl", "--socket", self.node.admin, "backup", backup, "--plain")
+            self.program("mailctl", "--socket", self.node.admin, "backup", "run", backup, "--plain")
         self.imap().do(f"STORE {','.join(map(str, range(1, self.total // 2, self.total // 200)))} +FLAGS.SILENT (changed)")
         with self.measure("Backup after 100 flag changes", CPU, WRITTEN):
-            self.program("mailctl", "--socket", self.node.admin, "backup", backup, "--plain")
+            self.program("mailctl", "--socket", self.node.admin, "backup", "run", backup, "--plain")
         evict(backup)
         with self.measure("Restore, evicted", ELAPSED):
             self.program("maild", "restore", "--config", spare / "maild.conf", backup)
@@ -290,7 +290,7 @@ class Trial:
             self.cluster.wait_well(WAIT_S)
             self.settle(self.spare)
         self.rows[f"A new node, until it is idle, {ELAPSED}"] -= QUIET_S * 1000
-        self.node.ctl("member", "remove", self.spare.name, "--yes", "--force", "--wait")
+        self.node.ctl("node", "remove", self.spare.name, "--yes", "--force", "--wait")
         rig.wait_for(lambda: "member=2 what=removed" in self.node.log_text(), 60, "the second node still votes")
         with contextlib.suppress(rig.Failure):  # it may have stopped by itself
             self.spare.kill()

@@ -195,7 +195,7 @@ class Day:
         node = await asyncio.to_thread(self.cluster.follower)
         while not self.backup_s or time.monotonic() < self.began + PHASES["backup"] * 60 * self.a.minutes:
             began = time.monotonic()
-            await asyncio.to_thread(self.cluster.ctl, node, "backup", os.path.join(self.directory, "backup"), "--plain",
+            await asyncio.to_thread(self.cluster.ctl, node, "backup", "run", os.path.join(self.directory, "backup"), "--plain",
                                     "--full", "--keep", "1")
             self.backup_s.append(time.monotonic() - began)
 

@@ -18,14 +18,14 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
-          description: "The other nodes continue. On that node, run systemctl status maild. If the machine is lost, run mailctl member remove NAME and add a new node: see runbooks/replace-a-node.md."
+          description: "The other nodes continue. On that node, run systemctl status maild. If the machine is lost, run mailctl node remove NAME and add a new node: see runbooks/replace-a-node.md."
       - alert: MerlionOneMoreLossStopsMail
         expr: merlion_voters_reachable <= floor(merlion_voters / 2) + 1 and merlion_voters > 2 and merlion_leader == 1
         for: 5m
         labels: { severity: page }
         annotations:
           summary: "One more node failure will stop mail service"
-          description: "mailctl status shows the unreachable nodes. Bring them back, or replace them with mailctl member remove and member add."
+          description: "mailctl status shows the unreachable nodes. Bring them back, or replace them with mailctl node remove and node add."
       - alert: MerlionNotReady
         expr: merlion_ready == 0 unless merlion_serves_clients == 0
         for: 5m

@@ -156,11 +156,11 @@ static void node_join(unsigned through, unsigned node)
     struct text out = {0};
     char address[32];
     snprintf(address, sizeof address, "10.77.0.%u:%u", node, NODE_PEER_PORT);
-    ctl_must(through, NULL, &out, (const char *const[]){"member", "add", node_name(node), address, "--json", NULL});
+    ctl_must(through, NULL, &out, (const char *const[]){"node", "add", node_name(node), address, "--json", NULL});
     json_t *j = json_loads(out.p, 0, NULL);
     const char *token = json_string_value(json_object_get(j, "token"));
     if (!token)
-        fail("member add gave no token: %s", out.p);
+        fail("node add gave no token: %s", out.p);
     ctl_must(node, token, &out, (const char *const[]){"cluster", "join", NULL});
     json_decref(j);
     text_free(&out);
@@ -191,11 +191,11 @@ void cluster_node_replace(unsigned node)
     node_wait(node, 1000);
     for (uint64_t end = now_ns() + REMOVE_MS * NS_PER_MS; r != 0 && now_ns() < end; sleep_ms(200)) {
         nodes_supervise();
-        r = NODE_CTL(through, NULL, &out, "member", "remove", old, "--yes");
+        r = NODE_CTL(through, NULL, &out, "node", "remove", old, "--yes");
         r = r == CTL_NOT_FOUND ? 0 : r; /* an earlier try did it */
     }
     if (r)
-        say("FOUND n%u stays down: member remove %s is refused for %d s: %.300s", node, old, REMOVE_MS / 1000, out.p);
+        say("FOUND n%u stays down: node remove %s is refused for %d s: %.300s", node, old, REMOVE_MS / 1000, out.p);
     text_free(&out);
     if (r)
         return;

@@ -35,8 +35,8 @@ static void churn(struct nemesis *n)
     }
     if (!standby)
         return;
-    ctl_try((const char *const[]){"member", "role", node_name(standby), "voter", NULL});
-    ctl_try((const char *const[]){"member", "role", node_name(from), "standby", NULL});
+    ctl_try((const char *const[]){"node", "role", node_name(standby), "voter", NULL});
+    ctl_try((const char *const[]){"node", "role", node_name(from), "standby", NULL});
 }
 
 static void replace(struct nemesis *n)

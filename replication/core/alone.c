@@ -50,7 +50,7 @@ bool core_alone_step(struct replication *r, struct store_view *v, proposal_cb do
     if (s.other == 0) {
         identity_alone_clear(r->data_dir);
         atomic_store(&r->alone, false);
-        log_event(LOG_INFO, "this node alone is the cluster: add others with mailctl member add");
+        log_event(LOG_INFO, "this node alone is the cluster: add others with mailctl node add");
         return false;
     }
     if (last_is_noted(v, s.last))

@@ -326,7 +326,7 @@ def majority_lost(operator):
 def nightly_backup(operator):
     """The timer and the restic drop-in of docs/runbooks/backup-and-restore.md. The repository is a local directory, because the machines have no SSH server."""
     m, title = operator.machines["mail1"], "Off-site copies with restic"
-    *said, code = m.output("mailctl backup /var/tmp/x; echo $?")
+    *said, code = m.output("mailctl backup run /var/tmp/x; echo $?")
     check(code == "5" and "same directory" in said[0], f"a backup into maild's private /var/tmp: {said}")
     m.feed("rm -f /root/storage.key", "")  # from the backups to a bucket
     operator.follow(recipe("Schedule nightly backups"))
@@ -346,7 +346,7 @@ def old_node_returns(operator, old):
     m, conf = operator.machines["mail1"], "/etc/merlion/maild.conf"
     m.feed(f"cp {conf} /root/maild.conf && sed -i 's/127.0.0.1:8443/{m.address}:8443/' {conf} && cat >>{conf} && systemctl restart maild",
            f"\n[listener pop3]\nprotocol = pop3\nlisten = [::]:110\nproxy_protocol = yes\nproxy_trusted = {NETWORK}\n")
-    command = re.search("merlion-setup --join.*", operator.do(m, "mailctl member add mail2 mail2.example.org:7450"))[0]
+    command = re.search("merlion-setup --join.*", operator.do(m, "mailctl node add mail2 mail2.example.org:7450"))[0]
     old.boot()
     old.setup_refuses(f"--join <<<{operator.token}", "without this node")
     old.feed("systemctl disable --now maild", "")
@@ -361,7 +361,7 @@ def old_node_returns(operator, old):
     listens = old.output(f"grep -e :110 -e :8443 {conf}")
     check([line.split(":")[-1] for line in listens] == ["8443", "110"] and old.address in listens[0], f"{command} has written {listens}")
     check(len(seen := subjects(old.address)) == 2, f"the node that has joined again shows {seen}")
-    m.feed(f"mailctl member remove mail2 --yes --wait && cp /root/maild.conf {conf} && systemctl restart maild", "")
+    m.feed(f"mailctl node remove mail2 --yes --wait && cp /root/maild.conf {conf} && systemctl restart maild", "")
     old.end()
     say("an old node stays stopped after a restore, and joins with the printed command after a reset")
 
@@ -391,7 +391,7 @@ def cluster_lost(operator):
 
 def encrypted_backup_restored(operator):
     m = operator.machines["mail1"]
-    m.feed("mailctl storage key export > /root/storage.key && mailctl backup /var/lib/merlion-backup/encrypted", "")
+    m.feed("mailctl storage key export > /root/storage.key && mailctl backup run /var/lib/merlion-backup/encrypted", "")
     m.feed("systemctl stop maild && maild reset --yes", "")
     *said, code = m.output("merlion-setup --restore --endpoint http://127.0.0.1:9000 --bucket backup; echo $?")
     check(code == "1" and "from a bucket requires --key-file" in " ".join(said), f"a restore from a bucket without keys: {said}")

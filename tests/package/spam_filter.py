@@ -143,7 +143,7 @@ def new_cluster(operator):
     first.type("merlion-setup", {**operator.answers(first), "Load balancers": "", "Install a spam filter": ""})
     hasten(second)
     for m, option in (second, "--inherit"), (third, ""):
-        operator.do(first, f"mailctl member add {m.name} {m.name}.{DOMAIN}:7450")
+        operator.do(first, f"mailctl node add {m.name} {m.name}.{DOMAIN}:7450")
         said = m.feed(f"merlion-setup --join {option}", operator.token + "\n")
         check(("has no spam filter" in said) == (m is third), f"merlion-setup --join {option}:\n{said}")
     operator.follow([("mail1", f"mailctl domain add {DOMAIN}"), ("mail1", f"mailctl user add ann@{DOMAIN}")])

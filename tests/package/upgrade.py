@@ -23,7 +23,7 @@ cd /; mkdir fetched; cp -a --parents /etc/apt/apt.conf.d/offline /var/lib/apt/li
 # In the commands of the previous release.
 FIRST_CLUSTER = [
     ("mail1", "merlion-setup"),
-    *(step for name in ("mail2", "mail3") for step in (("mail1", f"mailctl member add {name} {name}.example.org:7450"),
+    *(step for name in ("mail2", "mail3") for step in (("mail1", f"mailctl node add {name} {name}.example.org:7450"),
                                                        (name, f"merlion-setup --join --balancer {NETWORK} --host {name}.example.org"))),
     *(("mail2", f"mailctl {words}") for words in ("domain add example.org", "user add ann@example.org",
                                                   "settings set clients.server mail.example.org")),

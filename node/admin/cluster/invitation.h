@@ -1,4 +1,4 @@
-/* The result of `member add` and `member replace`: the join token, and what to do with it. Main thread. */
+/* The result of `node add` and `node replace`: the join token, and what to do with it. Main thread. */
 #ifndef NODE_ADMIN_CLUSTER_INVITATION_H
 #define NODE_ADMIN_CLUSTER_INVITATION_H
 

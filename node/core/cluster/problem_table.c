@@ -50,7 +50,7 @@ const struct problem_kind problem_kinds[] = {
     {.code = "bodies-lost",
      .says = "is missing message bodies that no reachable node has",
      .advice = "Bring the unreachable nodes back. If that is not possible, restore the messages from a backup.",
-     .command = "mailctl restore --help",
+     .command = "mailctl backup restore --help",
      .grave = true,
      .runbook = "runbooks/corruption.md#repair-lost-message-bodies"},
     {.code = "cluster-disk-full",
@@ -396,7 +396,7 @@ const struct problem_kind problem_kinds[] = {
      .says = "has paused the backups to the bucket",
      .advice = "Another cluster may use the same backup. If it is permanently gone, run `mailctl backup "
                "resume`. Otherwise give this cluster another prefix with `mailctl backup set`.",
-     .command = "mailctl storage backup resume --help",
+     .command = "mailctl backup resume --help",
      .fix = "mailctl backup resume",
      .runbook = "runbooks/backup-and-restore.md#back-up-to-a-bucket"},
     {.code = PROBLEM_BACKUP_SCHEDULE,
@@ -406,7 +406,7 @@ const struct problem_kind problem_kinds[] = {
      .says = "has found damage in the backup bucket",
      .advice = "Backups write again what is missing, but older restore points stay damaged. Find out what deletes or "
                "changes objects, such as a lifecycle rule. Then a successful `mailctl backup drill` ends this report.",
-     .command = "mailctl storage backup run --full",
+     .command = "mailctl backup run --full",
      .fix = "mailctl backup drill",
      .runbook = "runbooks/backup-and-restore.md#damage"},
     {.code = PROBLEM_BACKUP_KEY,

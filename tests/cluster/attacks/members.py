@@ -26,7 +26,7 @@ class Stranger:
                     f"[admin]\nsocket = {self.socket}\n")
 
     def invite(self):
-        r = self.a.cluster.nodes[0].ctl("member", "add", self.name, f"127.0.0.1:{self.port}", "--json")
+        r = self.a.cluster.nodes[0].ctl("node", "add", self.name, f"127.0.0.1:{self.port}", "--json")
         return json.loads(r.stdout)["token"]
 
     def join(self, token):
@@ -74,7 +74,7 @@ def shut(a, pair, who):
 
 
 def remove(a, name):
-    a.cluster.nodes[0].ctl("member", "remove", name, "--yes", "--force")
+    a.cluster.nodes[0].ctl("node", "remove", name, "--yes", "--force")
 
 
 def used_token(a):
@@ -206,7 +206,7 @@ def later_secrets(a):
     with open(os.path.join(s.data, "node", "seal")) as f:
         known = {int(line.split()[1]) for line in f if line.startswith("key ")}
     check(sealing_key(a, "early") in known, "this try shows nothing: a member has not the key either")
-    a.cluster.nodes[0].ctl("member", "remove", "spare5", "--yes", "--force", "--compromised")
+    a.cluster.nodes[0].ctl("node", "remove", "spare5", "--yes", "--force", "--compromised")
     check(sealing_key(a, "late") not in known, "what is set later is sealed under the old key")
     a.cluster.nodes[0].ctl("settings", "set", "queue.routes", "")
 

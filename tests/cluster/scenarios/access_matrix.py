@@ -31,7 +31,7 @@ def long_operation(t, node, slapd):
 def restore(t, cluster, slapd, provider):
     with contextlib.closing(Domain(cluster.nodes, slapd, provider)) as d:
         d.credentials_issue()
-    cluster.nodes[0].ctl("backup", t.folder("backup"), "--plain")
+    cluster.nodes[0].ctl("backup", "run", t.folder("backup"), "--plain")
     d.nodes = [restored_node(cluster, t.folder("backup"))]
     return [f"restore: {name} is wrong" for name, _ in mismatches(d, CLUSTER_RESTORE.stops & set(d.probes))]
 

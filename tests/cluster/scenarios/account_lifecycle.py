@@ -75,7 +75,7 @@ def crossings(t, cluster, folder):
         for event in u.events:
             EVENTS[event](u)
     standings = [standing(u) for u in users]
-    node.ctl("backup", folder, "--plain")
+    node.ctl("backup", "run", folder, "--plain")
     for u in users:
         reopen(u)
     before = parts_of(node, users)
@@ -97,12 +97,12 @@ def crossings(t, cluster, folder):
         u.ctl("user erase", "--yes")
         interrupt(node, folder, u.address)
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        pool.submit(node.ctl, "restore", folder, ok=False)
+        pool.submit(node.ctl, "backup", "restore", folder, ok=False)
         wait_for(lambda: shown(node, min(u.address for u in users)), 120, "no user is restored", every=0.01)
         node.kill()
     node.start()
     cluster.wait_well()
-    missing = outcome(node, "restore", folder).get("incomplete", [])  # unless the first run has re-created the users on hold
+    missing = outcome(node, "backup", "restore", folder).get("incomplete", [])  # unless the first run has re-created the users on hold
     check(all("on legal hold" in sentence for sentence in missing), missing)
     for u, expected in zip(users, standings):
         check(standing(u) == expected, f"{u.events}: restored as {standing(u)}, and was {expected}")
@@ -161,7 +161,7 @@ def interrupted_in_format_4(t):
             interrupt(node, folder, user)
     for user in active, locked:
         check(shown(node, user)["state"] != "active", shown(node, user))
-        node.ctl("restore", folder, "--user", user)
+        node.ctl("backup", "restore", folder, "--user", user)
     Imap(node, active).logout()
     refused(node, "imap", PASSWORD, user=locked)
     check(counts(node, active) == counts(node, locked) == {"Drafts": 1, "Work": 1}, counts(node, locked))

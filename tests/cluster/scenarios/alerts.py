@@ -126,7 +126,7 @@ def total_outage(w, hooks):
     wait_sent(*w.cluster.nodes)
     mail = [a.data for a in w.remote.arrivals if f"Incident {alert['id']} ".encode() in a.data]
     check(len(mail) == 1 and b"All nodes were down" in mail[0], f"not one message: {mail}")
-    w.ctl("backup", w.node.cluster.dir + "/backup", "--plain")
+    w.ctl("backup", "run", w.node.cluster.dir + "/backup", "--plain")
     wait_for(lambda: of_group(hooks, "no-backup")[-1]["status"] == "resolved", 60, "a backup does not end the alert")
     check(len(of_group(hooks, "no-backup")) == 2 and "no-backup" not in notices(), of_group(hooks, "no-backup"))
 

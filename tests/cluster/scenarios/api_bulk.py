@@ -183,7 +183,7 @@ def client_setup(node, api):
 def backup_status(t, cluster, api):
     folder = os.path.join(t.dir, "backup")
     check(api.call("backup status")["backups"] == [], "backups before the first one")
-    point = json.loads(cluster.nodes[1].ctl("--json", "backup", folder, "--plain").stdout)["point"]
+    point = json.loads(cluster.nodes[1].ctl("--json", "backup", "run", folder, "--plain").stdout)["point"]
     cluster.nodes[2].ctl("backup", "verify", folder)
     cluster.nodes[2].ctl("backup", "verify", folder, "--point", "missing", ok=False)
     rows = api.call("backup status")["backups"]

@@ -104,7 +104,7 @@ def bad_input(node):
 def export_and_restore(t, admin, node, scanner):
     check("app_passwords" not in admin.ctl("export").stdout, "hashes in an export without --hashes")
     exported, backup = admin.ctl("export", "--hashes").stdout, t.folder("backup")
-    admin.ctl("backup", backup, "--plain")
+    admin.ctl("backup", "run", backup, "--plain")
     check(ask(admin, "remove", ANN, "--all")["removed"] == 1, "remove --all")
     check(json.loads(admin.ctl("apply", "-", "--json", text=exported, ok=False).stdout)["to_make"] == 0,
           "an old export revives an app password")
@@ -115,7 +115,7 @@ def export_and_restore(t, admin, node, scanner):
     wait_closed([session])
     admin.ctl("apply", "-", "--restore-access", text=exported)
     admin.ctl("user", "remove", ANN, "--yes")
-    admin.ctl("restore", backup, "--user", ANN, "--into-new-account")
+    admin.ctl("backup", "restore", backup, "--user", ANN, "--into-new-account")
     login(node, "submission", scanner)
 
 

@@ -141,7 +141,7 @@ def without_quorum(t, cluster):
     b.kill()
     c.kill()
     wait_for(lambda: not a.ready(), 60, "the node still serves")
-    a.ctl("backup", os.path.join(t.folder("salvage"), "backup"), "--plain", ok=False)
+    a.ctl("backup", "run", os.path.join(t.folder("salvage"), "backup"), "--plain", ok=False)
     a.kill()
     for node in cluster.nodes:
         node.start()
@@ -158,7 +158,7 @@ def losses(t, cluster, rows):
     check([r["who"] for r in shown(b, "user add", ANN)] == ["token:admin"] * 2, shown(b, "user add", ANN))
     b.ctl("settings", "set", "audit.days", "0")
     backup = os.path.join(t.folder("backups"), "backup")
-    b.ctl("backup", backup, "--plain")
+    b.ctl("backup", "run", backup, "--plain")
     node = restored_node(cluster, backup)
     after = records(node)
     check(after[:len(rows)] == rows, "the restored log differs")

@@ -83,7 +83,7 @@ def interrupted(t, cluster, folder):
     for i in range(3):
         c.append("INBOX", b"Subject: large\r\n\r\n" + base64.encodebytes(os.urandom(3 << 20)).replace(b"\n", b"\r\n"))
     c.logout()
-    run = subprocess.Popen([os.path.join(cluster.build, "mailctl"), "--socket", node.admin, "backup", folder],
+    run = subprocess.Popen([os.path.join(cluster.build, "mailctl"), "--socket", node.admin, "backup", "run", folder],
                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     wait_for(lambda: glob.glob(os.path.join(folder, "bodies", "*.part")), 30, "no backup begins", every=0.001)
     node.kill()
@@ -189,7 +189,7 @@ def deleted_and_restored(t, cluster, folder, before):
     check(len(shared) == 3 and not shares(), f"shared before a user was removed: {shared}, and after: {shares()}")
 
     def back(*words):
-        return json.loads(node.ctl("restore", folder, "--json", *words).stdout)
+        return json.loads(node.ctl("backup", "restore", folder, "--json", *words).stdout)
 
     one = back("--user", user, "--message", "<work-3@here>", "--to", "Found")
     check(one["restored"] == 1, f"one message: {one}")

@@ -11,7 +11,7 @@ from support.mailboxes import expunge_all
 from support.s3_mail import KB
 
 DAY = 86400
-RUN = ("storage", "backup", "run")
+RUN = ("backup", "run")
 
 
 def locked(b, days):
@@ -90,9 +90,9 @@ def run(t):
         b.bucket.delete(name)
     b.node.ctl("user", "retention", b.ann, "0", "--yes")
     expunge_all(b.node, b.ann)
-    b.node.ctl("storage", "backup", "resume", "--yes")
-    check(b.ask(*RUN)["points"] == 1 and len(b.ask("storage", "backup", "list", "--as-of", before)["points"]) == 2, "list --as-of")
-    check(b.ask("storage", "backup", "restore", "--user", b.ann, "--as-of", before)["restored"] == 3, "storage backup restore --as-of")
+    b.node.ctl("backup", "resume", "--yes")
+    check(b.ask(*RUN)["points"] == 1 and len(b.ask("backup", "list", "--as-of", before)["points"]) == 2, "list --as-of")
+    check(b.ask("backup", "restore", "--user", b.ann, "--as-of", before)["restored"] == 3, "backup restore --as-of")
     check("no version" in b.restore("--as-of", "2020-01-01 UTC", code=1), "a time before the first backup")
     check("invalid time" in b.restore("--as-of", "yesterday", code=2), "an invalid time")
     check("with an offset" in b.restore("--as-of", "2020-01-01 12:00", code=2), "maild has guessed a time zone")

@@ -192,7 +192,7 @@ def directory_backups(t):
 
 def backup(t, node):
     expect(node, "backup", "todo", "mailctl backup set")
-    node.ctl("backup", t.folder("backup"), "--plain")
+    node.ctl("backup", "run", t.folder("backup"), "--plain")
     expect(node, "backup", "todo", "mailctl backup drill")
     node.ctl("backup", "drill")
     expect(node, "backup", "todo", "systemctl enable --now merlion-backup.timer", "only one day")

@@ -28,7 +28,7 @@ class Scenario:
         self.node.ctl("settings", "set", "queue.hosts", f"later.example 127.0.0.1:{sink.port}")
         self.node.ctl("settings", "set", "queue.schedule", "1s")
         self.node.ctl("storage", "key", "export")
-        self.node.ctl("storage", "backup", "set", "--endpoint", bucket_url, "--region", "here", "--bucket", "backup",
+        self.node.ctl("backup", "set", "--endpoint", bucket_url, "--region", "here", "--bucket", "backup",
                       "--access-key", "key", text="secret\n")
         self.point = self.next_point(None)
         self.first_record = self.node.ctl("audit", "dump").stdout.splitlines()[0]
@@ -38,7 +38,7 @@ class Scenario:
 
     def next_point(self, before):
         def made():
-            status = self.ask("storage", "backup", "status")
+            status = self.ask("backup", "bucket")
             return status["state"] == "idle" and status["point"] != before and status["point"]
         return wait_for(made, 60, "no backup is made", every=0.2)
 
@@ -87,10 +87,10 @@ class Scenario:
 
     def check_backup(self):
         """A restore point with the clocks' date would make all others look old."""
-        before = self.ask("storage", "backup", "list")["points"]
-        self.ask("storage", "backup", "run")
+        before = self.ask("backup", "list")["points"]
+        self.ask("backup", "run")
         self.point = self.next_point(self.point)
-        points = self.ask("storage", "backup", "list")["points"]
+        points = self.ask("backup", "list")["points"]
         check(len(points) > len(before), f"a restore point was pruned: {points}")
         check(self.point < time.strftime("%Y%m%dT%H", time.gmtime(time.time() + DAY)), f"the new restore point is {self.point}")
 

@@ -258,7 +258,7 @@ def restore_and_download(t, page, node, user):
     for name in ("Projects", "Projects/2026"):
         client.do(f'CREATE "{name}"')
         client.append(name, f"Subject: {name}\r\n\r\nText\r\n".encode())
-    node.ctl("backup", t.folder("folders"), "--plain")
+    node.ctl("backup", "run", t.folder("folders"), "--plain")
     for name in ("Projects/2026", "Projects"):
         client.do(f'DELETE "{name}"')
     client.close()
@@ -300,7 +300,7 @@ def records(t, page, node, admin):
 
     open_screen(page, "Backups")
     page.see("No backup is on record")
-    node.ctl("backup", t.folder("backup"), "--plain")
+    node.ctl("backup", "run", t.folder("backup"), "--plain")
     page.reload()
     page.see("The last complete backup was taken")
     page.see("No restore drill has proven this backup yet")

@@ -175,8 +175,8 @@ def imported(w):
     for subject in "b", "Re: a":
         Imap(node, user).append("INBOX", message(subject[0], "koi8-r", subject))
     backup = w.t.folder("backup")
-    node.ctl("backup", backup, "--plain")
-    node.ctl("restore", backup, "--user", user, "--message", "<b@remote.example>")
+    node.ctl("backup", "run", backup, "--plain")
+    node.ctl("backup", "restore", backup, "--user", user, "--message", "<b@remote.example>")
 
     def orders():
         found = Jmap(node, user).call("Email/query", filter={"subject": "a"}, sort=[{"property": "subject"}])["ids"]

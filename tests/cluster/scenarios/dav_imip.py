@@ -241,7 +241,7 @@ def waiting_jobs(t, o, clock):
     o.ctl("user", "unlock", BOB)
     becomes(lambda: o.node.metric("merlion_scheduling_jobs"), 1, "jobs after user secure")
     backup = os.path.join(t.dir, "backup")
-    o.ctl("backup", backup, "--plain")
+    o.ctl("backup", "run", backup, "--plain")
     restored_node(o.cluster, backup).ctl("settings", "set", "queue.rate", "0")
     o.settle()
     same((params(o.ann.copy("rate"), last, "SCHEDULE-STATUS"), o.sent(last)), (["5.3"], []), "after a restore")

@@ -165,10 +165,10 @@ def removal(o):
     for uid, organizer, day in ("imported", ned, 12), ("strangers", "gone@example.org", 13), ("outsiders", FAR, 15):
         load(o.node, "calendar", ROOM, meeting(uid, organizer, [ROOM], start=f"203001{day}T120000Z"), imported=1)
     o.settle()
-    o.ctl("backup", backup, "--plain")
+    o.ctl("backup", "run", backup, "--plain")
     o.ctl("room", "remove", hall, "--yes")
     o.ctl("user", "erase", ned, "--yes")
-    o.ctl("restore", backup, "--user", hall, "--into-new-account")
+    o.ctl("backup", "restore", backup, "--user", hall, "--into-new-account")
     user_add(o, "ned")
     becomes(lambda: sorted(field(text, "UID") for text in bookings(o)), ["cats", "old", "ongoing", "outsiders", "series", "strangers"],
             "the room")

@@ -94,13 +94,13 @@ def room(t, node, ann):
 
     ann.put(path + "weekly.ics", event("weekly", "RRULE:FREQ=WEEKLY")).ok()
     ann.put(path + "single.ics", event("single", start="20300107T100000Z")).ok()
-    node.ctl("backup", folder, "--plain")
+    node.ctl("backup", "run", folder, "--plain")
     ann.delete(path + "weekly.ics").ok()
     ann.put(path + "new.ics", event("new", start="20300121T093000Z")).ok()
     ann.delete(path + "single.ics").ok()
     leaves_out(node, "that time: UID weekly", "undelete", ROOM, "--dry-run")
     check(booked() == ["new"], "--dry-run")
-    for command in ("undelete", ROOM), ("restore", folder, "--user", ROOM):
+    for command in ("undelete", ROOM), ("backup", "restore", folder, "--user", ROOM):
         leaves_out(node, "that time: UID weekly", *command)
         check(booked() == ["new", "single"], command)
         ann.delete(path + "single.ics").ok()
@@ -140,12 +140,12 @@ def user_restores(node, ann, bob, work, folder):
     node.ctl("calendar", "share", ANN, BOB)
     before, token, bobs = contents(ann), ann.sync(ann.calendar)[1], contents(bob)
     invitations = bob.items(bob.calendars + "inbox/")
-    node.ctl("backup", folder, "--plain")
+    node.ctl("backup", "run", folder, "--plain")
     ann.delete(work).ok()
     ann.put(ann.contacts + "c.vcf", card("c", "Newer")).ok()
-    node.ctl("restore", folder, "--user", ANN, "--mailbox", "INBOX")
+    node.ctl("backup", "restore", folder, "--user", ANN, "--mailbox", "INBOX")
     check(work not in collections(ann), "the restore of a mailbox brings a calendar")
-    node.ctl("restore", folder, "--user", ANN)
+    node.ctl("backup", "restore", folder, "--user", ANN)
     check(contents(ann)[work] == before[work] and "Newer" in ann.get(ann.contacts + "c.vcf"), "the restore of an existing user")
     check(ask(node, "undelete", ANN)["item_count"] == 0, "undelete duplicates what is restored")
 
@@ -158,7 +158,7 @@ def user_restores(node, ann, bob, work, folder):
     check(len(collections(heir)) == 2 and not heir.items(heir.calendar) and collections(bob) == unshared, "a reused address inherits")
     check(heir.http("GET", ann.calendar + "m.ics").status in (403, 404), "the removed user's URL works")
     node.ctl("user", "remove", ANN, "--yes")
-    node.ctl("restore", folder, "--user", ANN, "--into-new-account")
+    node.ctl("backup", "restore", folder, "--user", ANN, "--into-new-account")
     check(contents(ann) == before and token_refused(ann, token), "the restore of a removed user")
     check(contents(bob) == bobs and bob.items(bob.calendars + "inbox/") == invitations, "the restore as a colleague sees it")
     return before, token
@@ -167,14 +167,14 @@ def user_restores(node, ann, bob, work, folder):
 def another_cluster(t, folder, work, expected):
     node = t.cluster(nodes=1).nodes[0]
     node.ctl("domain", "add", DOMAIN)
-    node.ctl("restore", folder, "--user", ANN)
+    node.ctl("backup", "restore", folder, "--user", ANN)
     ann = Dav(node, ANN)
     ann.put(ann.contacts + "early.vcf", card("early", "Early")).ok()
-    node.ctl("restore", folder, "--user", ANN)
+    node.ctl("backup", "restore", folder, "--user", ANN)
     check(contents(Dav(node, ANN))[work] == expected[work], "URLs and ETags in another cluster")
     check(ann.contacts + "early.vcf" in ann.items(ann.contacts), "a URL from before the second restore")
     node.ctl("user", "rename", ANN, BOB, "--no-alias", "--yes")
-    node.ctl("restore", folder, "--user", ANN)
+    node.ctl("backup", "restore", folder, "--user", ANN)
     twins = Dav(node, BOB), Dav(node, ANN)
     check([len(user.items(user.contacts)) for user in twins] == [2, 1], "two accounts from one original")
 

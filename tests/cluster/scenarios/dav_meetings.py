@@ -159,8 +159,8 @@ def brought_back(o):
     o.ann.store(text).ok()
     o.bob.store(answered(o.bob.copy("back"), BOB, "ACCEPTED")).ok()
     o.settle()
-    o.ctl("backup", backup, "--plain")
-    ways = (("undelete", ANN, "--uid", "back"), "ACCEPTED"), (("restore", backup, "--user", ANN), "DECLINED")
+    o.ctl("backup", "run", backup, "--plain")
+    ways = (("undelete", ANN, "--uid", "back"), "ACCEPTED"), (("backup", "restore", backup, "--user", ANN), "DECLINED")
     for n, (words, answer) in enumerate(ways):
         o.ann.delete(o.ann.path_of("back")).ok()
         if answer == "DECLINED":

@@ -213,13 +213,13 @@ def reused_attendees(o):
         user_add(o, address)
     o.ann.store(meeting("invited", ANN, everybody)).ok()
     o.settle()
-    o.ctl("backup", backup, "--plain")
+    o.ctl("backup", "run", backup, "--plain")
     o.ctl("user", "remove", removed, "--yes")
     o.ctl("user", "remove", restored, "--yes")
     o.ctl("user", "rename", renamed, "new." + renamed, "--no-alias", "--yes")
     o.ctl("user", "rename", aliased, "new." + aliased, "--yes")
     update("invited", everybody, "Vacant", "3.7 3.7 1.2 3.7")
-    o.ctl("restore", backup, "--user", restored, "--into-new-account")
+    o.ctl("backup", "restore", backup, "--user", restored, "--into-new-account")
     heirs = {address: user_add(o, address) for address in (removed, renamed)}
     o.ann.http("MOVE", o.ann.path_of("invited"), headers={"Destination": o.ann.path_of("moved")}).ok()
     for summary in "First", "Second":
@@ -255,10 +255,10 @@ def later_owners(o):
         user_add(o, address)
     user_add(o, back)
     o.ctl("user", "rename", twice, "new." + twice, "--yes")
-    o.ctl("backup", backup, "--plain")
+    o.ctl("backup", "run", backup, "--plain")
     for address in revived, back:
         o.ctl("user", "remove", address, "--yes")
-        o.ctl("restore", backup, "--user", address, "--into-new-account")
+        o.ctl("backup", "restore", backup, "--user", address, "--into-new-account")
     o.ctl("alias", "add", pointed, BOB)
     o.ctl("alias", "add", pointed, CAT)
     o.ctl("alias", "remove", pointed, BOB, "--yes")

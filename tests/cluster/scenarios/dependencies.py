@@ -260,13 +260,13 @@ def backup_is_damaged(finder, w):
     directory, client = w.t.folder(finder), Submit(w.node, w.user)
     client.send(w.user, [w.user], message(finder, w.user, w.user) + base64.encodebytes(os.urandom(9000)).replace(b"\n", b"\r\n"))
     client.quit()
-    w.ctl("backup", directory, "--plain")
+    w.ctl("backup", "run", directory, "--plain")
     for path in pathlib.Path(directory).rglob("*"):
         if path.is_file() and "points" not in path.parts and path.stat().st_size > 1000:
             path.unlink()
     check(w.ctl("backup", finder, directory, ok=False).returncode, f"{finder} finds no damage")
     yield
-    w.ctl("backup", directory, "--plain")
+    w.ctl("backup", "run", directory, "--plain")
     w.ctl("backup", "drill", directory)
 
 
@@ -313,12 +313,12 @@ def faults_check(w, group):
 
 def backup_node_is_removed(t, cluster):
     leader, gone = cluster.leader(), cluster.follower()
-    gone.ctl("backup", t.folder("lost"), "--plain")
+    gone.ctl("backup", "run", t.folder("lost"), "--plain")
     holds_for(lambda: "backup-node-removed" not in dict(problems(leader)), 1, "a member counts as removed")
-    leader.ctl("member", "remove", gone.name, "--yes")
+    leader.ctl("node", "remove", gone.name, "--yes")
     gone.stop()
     t.say(wait_problem(leader, "backup-node-removed")[0])
-    leader.ctl("backup", t.folder("new"), "--plain")
+    leader.ctl("backup", "run", t.folder("new"), "--plain")
     wait_no_problem(leader, "backup-node-removed")
 
 
@@ -326,7 +326,7 @@ def nightly_backups_stop(t, node, clock):
     directory = t.folder("nightly")
 
     def back_up_and_wait(nights):
-        node.ctl("backup", directory, "--plain")
+        node.ctl("backup", "run", directory, "--plain")
         wait_no_problem(node, "backup-stale")
         for night in range(1, nights + 1):
             clock.advance(NIGHT_S)

@@ -171,7 +171,7 @@ def restore(t, cluster, slapd):
     admin, backup = cluster.nodes[0], t.folder("backup")
     slapd.configure(admin, "example.org", "--plaintext", "off")
     password = json.loads(admin.ctl("user", "app-password", "add", BOB, "--json").stdout)["password"]
-    admin.ctl("backup", backup, "--plain")
+    admin.ctl("backup", "run", backup, "--plain")
     node, binds = restored_node(cluster, backup), slapd.binds("bob")
     login(node, "imap", password, BOB)
     login(node, "imap", PASSWORD, BOB)

@@ -145,7 +145,7 @@ def purged(w):
     w.expunge(di)
     for name in "phish", "phish drop":
         w.send(name, di)
-    w.ctl("backup", w.backups, "--plain")
+    w.ctl("backup", "run", w.backups, "--plain")
     undo = ask(w.node, "mail", "purge", "--user", di, "--subject", "phish", "--yes")["undo"]
     equal(w.retained(di), {"letter": "deleted", "phish": "purged", "phish deleted": "purged", "phish drop": "purged"})
     equal(w.seen_by(di), ["letter"])

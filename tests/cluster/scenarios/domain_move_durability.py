@@ -73,20 +73,20 @@ class Backups:
         self.clock.advance(2 * HOUR_S)
         self.expires("unsaved.example")
 
-        self.a.ctl("backup", self.t.folder("backup-a"), "--plain")
-        self.b.ctl("backup", self.t.folder("backup-b"), "--plain")
+        self.a.ctl("backup", "run", self.t.folder("backup-a"), "--plain")
+        self.b.ctl("backup", "run", self.t.folder("backup-b"), "--plain")
         check("no-backup" not in notes(self.a, DOMAIN, "b"), "the target's backup is overlooked")
         for domain in "kept.example", "early.example", "late.example":
             self.move(domain)
         check(self.purge_warns("early.example"), "a backup from before the move counts")
-        self.b.ctl("backup", self.t.folder("backup-b"), "--plain")
+        self.b.ctl("backup", "run", self.t.folder("backup-b"), "--plain")
         check(not self.purge_warns("late.example"), "the purge warns although the target has a backup")
         self.move("last.example")
         self.clock.advance(2 * HOUR_S)
         self.expires("kept.example")
         text = wait_problem(self.a, "domain-copy-kept")[0]
         check("last.example" in text and owner(self.a, "last.example")["state"] == "retained", text)
-        self.b.ctl("backup", self.t.folder("backup-b"), "--plain")
+        self.b.ctl("backup", "run", self.t.folder("backup-b"), "--plain")
         self.expires("last.example")
         wait_no_problem(self.a, "domain-copy-kept")
 
@@ -96,20 +96,20 @@ def pairing_starts_backups(t, a, b, clock, url):
 
     def points(*words):
         return [row["point"] for row in ask(b if words[0] == "storage" else a, *words)["points"]]
-    b.ctl("storage", "backup", "set", "--endpoint", url, "--region", "here", "--bucket", "backup", "--access-key", "key", text="secret\n")
+    b.ctl("backup", "set", "--endpoint", url, "--region", "here", "--bucket", "backup", "--access-key", "key", text="secret\n")
     for night in range(3):
         if night:
             clock.advance(NIGHT_S)
             wait_metric(a, "backup_age_seconds", lambda age: age >= NIGHT_S, 60)
-        a.ctl("backup", nightly, "--plain")
-    a.ctl("backup", once, "--plain")
+        a.ctl("backup", "run", nightly, "--plain")
+    a.ctl("backup", "run", once, "--plain")
     check(len(points("backup", "list")) == 3, "the nightly directory is not the default")
-    before = wait_for(lambda: ask(b, "storage", "backup", "status")["point"], 60, "the bucket gets no backup", every=0.2)
+    before = wait_for(lambda: ask(b, "backup", "bucket")["point"], 60, "the bucket gets no backup", every=0.2)
     pairing.pair(b.cluster, a.cluster, ("b", "a"), direct=True)  # the inviter's clock decides whether the token has expired
-    wait_for(lambda: ask(b, "storage", "backup", "status")["point"] != before, 60, "pairing starts no backup to the bucket", every=0.2)
+    wait_for(lambda: ask(b, "backup", "bucket")["point"] != before, 60, "pairing starts no backup to the bucket", every=0.2)
     wait_for(lambda: len(points("backup", "list", nightly)) == 4, 60, "pairing starts no backup to the directory", every=0.2)
     holds_for(lambda: (len(points("backup", "list", nightly)), len(points("backup", "list", once))) == (4, 1), 6, "further backups")
-    check(len(points("storage", "backup", "list")) <= 3, "backups to the bucket do not end")  # the daily one may fall into the test
+    check(len(points("backup", "list")) <= 3, "backups to the bucket do not end")  # the daily one may fall into the test
     offline(a, "restore", nightly, "--point", points("backup", "list", nightly)[0])
     wait_problem(a, "domains-unconfirmed")
 

@@ -90,7 +90,7 @@ class Scenario:
         deliver(self.b, self.user)
         point = backup_point(self.b, folder)
         expunge_all(self.b, self.user)
-        self.b.ctl("restore", *point, "--user", self.user)
+        self.b.ctl("backup", "restore", *point, "--user", self.user)
         for words in ("restore", *point), ("recover", "--lead"):
             messages, before = inbox(self.b, self.user)
             offline(self.b, *words)

@@ -135,7 +135,7 @@ def preflight(a, b, folder):
     run_all(a, f"share add {INFO} {OUTSIDER}", f"role grant {BOSS} administrator", f"role grant {OUTSIDER} helpdesk --domain {DOMAIN}",
             f"alias add both@stays.example bob@{ALIAS}", f"user forward {BOSS} {OUTSIDER}", f"settings set journal.to {BOSS}")
     run_all(b, "settings set deleted.days 3", "expire set cluster Junk 30", "token add billing")
-    a.ctl("backup", folder, "--plain")
+    a.ctl("backup", "run", folder, "--plain")
     run_all(a, f"user erase {GONE}")
     account_parts.interrupt(a, folder, GONE)
     expected = {("loss", "share", INFO), ("loss", "role", BOSS), ("loss", "role", OUTSIDER), ("note", "alias", "both@stays.example"),

@@ -231,7 +231,7 @@ def only_node(t):
 def restored(t, cluster):
     second = cluster.nodes[1]
     mailctl, folder = start(second), t.folder("backup")
-    cluster.nodes[2].ctl("backup", folder, "--plain")
+    cluster.nodes[2].ctl("backup", "run", folder, "--plain")
     mailctl.kill()
     mailctl.communicate()
     check("restored" in (run := wait_ended(restored_node(cluster, folder)))["error"], run)

@@ -63,10 +63,10 @@ def users(w):
     w.ctl("apply", "-", text=lines(cy, {"domain": DOMAIN, "max_users": 4, "user_quota": "1G"}))
     check(ask(w, "user", "show", cy["user"])["quota"] == 1 << 30, "apply ignores the file's default quota")
     backup = os.path.join(w.cluster.dir, "backup")
-    w.ctl("backup", backup, "--plain")
+    w.ctl("backup", "run", backup, "--plain")
     w.ctl("user", "remove", cy["user"], "--yes")
     w.ctl("domain", "limit", DOMAIN, "--max-users", "3")
-    refused(w, "maximum number of users", "restore", backup, "--user", cy["user"], "--into-new-account")
+    refused(w, "maximum number of users", "backup", "restore", backup, "--user", cy["user"], "--into-new-account")
 
 
 def postmaster(w):

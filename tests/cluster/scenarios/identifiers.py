@@ -52,7 +52,7 @@ class History:
 
     def backup(self):
         self.points.append(os.path.join(self.root, f"backup-{len(self.points)}"))
-        self.node.ctl("backup", self.points[-1], "--plain")
+        self.node.ctl("backup", "run", self.points[-1], "--plain")
 
     def restore(self):
         self.node.kill()

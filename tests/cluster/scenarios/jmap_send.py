@@ -256,9 +256,9 @@ def renames_and_restores(w, ann):
     expected = [(renamed, "own", False), (EVE, "other", True), (EVE, "own", False)], {"Sent": 3, "Empty": 7}
     same(settings(renamed), expected, "after a rename")
     submission = ann.send(f"To: {BOB}", envelope=envelope(ANN, BOB, HOLDFOR="7200"))
-    w.ctl("backup", folder, "--plain")
+    w.ctl("backup", "run", folder, "--plain")
     w.ctl("user", "remove", renamed, "--yes")
-    w.ctl("restore", folder, "--user", renamed, "--into-new-account")
+    w.ctl("backup", "restore", folder, "--user", renamed, "--into-new-account")
     same(settings(renamed), expected, "after the restore of the user")
     same(refusal(ann.jmap, "EmailSubmission/set", submission["id"], {"undoStatus": "canceled"}), None, "the cancel after the backup")
     w.cluster.verify()

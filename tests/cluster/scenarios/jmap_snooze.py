@@ -74,9 +74,9 @@ def run(t):
     refusals(ann, emails["1"]["id"])
     for subject, when in (("1", later), ("2", later), ("3", later), ("3", None)):
         snooze(ann, emails[subject], when)
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     node.ctl("user", "remove", user, "--yes")
-    node.ctl("restore", backup, "--user", user, "--into-new-account")
+    node.ctl("backup", "restore", backup, "--user", user, "--into-new-account")
     ann = Jmap(node, user)
     emails, kept = listed(ann, "Snoozed"), {"until": later, "mailboxId": boxes(ann)["Snoozed"]}
     same({subject: e["snooze"] for subject, e in emails.items()}, {"1": kept, "2": kept, "3": None}, "after the restore")

@@ -195,7 +195,7 @@ def upgraded(t, backup):
         submit(node, message("Before", BOB))
         wait_for(lambda: time.time() > second + 2, 30, "the clock stands still")  # the activation is recorded in seconds
     submit(node, message("After", BOB))
-    node.ctl("restore", backup, "--user", ANN, "--into-new-account")
+    node.ctl("backup", "restore", backup, "--user", ANN, "--into-new-account")
     report_append(node, "new.example")
     expect(node, {"Before": None, "After": LOCAL, "Signed": PASS, "Appended": None})
     same(reporters(node), {"old.example": True, "new.example": False}, "reports after the upgrade")
@@ -215,5 +215,5 @@ def run(t):
         part(node)
         t.say(part.__name__)
     backup = t.folder("backup")
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     upgraded(t, backup)

@@ -23,7 +23,7 @@ def must(node, *words, text=""):
 
 def invite(member, new, *words):
     words = words or ("add",)
-    return json.loads(member.ctl("member", *words, new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"]
+    return json.loads(member.ctl("node", *words, new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"]
 
 
 def join(node, token):
@@ -52,9 +52,9 @@ def printed_command(member):
     for name, address, options in (("mx", "localhost:9", " --host localhost --name mx"),
                                    ("m$x", "[::1]:9", ""), ("mx", "127.0.0.1:9", " --name mx")):
         command = "merlion-setup --join --inherit" + options
-        result = json.loads(member.ctl("member", "add", name, address, "--json").stdout)
-        check(result["command"] == command, f"member add {name} {address}: {result}")
-        member.ctl("member", "remove", name, "--yes")
+        result = json.loads(member.ctl("node", "add", name, address, "--json").stdout)
+        check(result["command"] == command, f"node add {name} {address}: {result}")
+        member.ctl("node", "remove", name, "--yes")
 
 
 def shared_config(member, new, token):
@@ -165,7 +165,7 @@ def recovery(first, second, tokens):
 
 def restore(t, restored, old, absent):
     backup, earlier = t.folder("backup"), invite(old, absent)
-    old.ctl("backup", backup, "--plain")
+    old.ctl("backup", "run", backup, "--plain")
     old.stop()
     restored.stop()
     must(restored, "reset", "--yes")

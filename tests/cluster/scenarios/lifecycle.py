@@ -179,7 +179,7 @@ def reports(t, node):
             f"identity set {ann} {ann} --bcc {FAR}", f"push-subscription add {ann} tablet"}
     rows = boss.call("audit", who=ann)["commands"]
     same(acts - {r["command"] for r in rows if r["outcome"] == "done" and r["client"].startswith("127.")}, set(), f"missing in {rows}")
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     same({(r["kind"], r["name"], r["value"]) for r in account.secure()["removed"]},
          {("sender-rule", "bank.example", "block"), ("sender-rule", "it.example", "block"), ("mailbox-rights", BOB, ""),
           ("mailbox-rights", CY, "Sent"), ("push-subscription", "tablet", ""), ("signature", ann, "Pay here"),
@@ -188,7 +188,7 @@ def reports(t, node):
     earlier = [(r["kind"], r["name"]) for r in account.secure()["found_earlier"]]
     check(len(earlier) == 12 and {("forward", FAR), ("active-script", "rules"), ("identity-target", FAR)} < set(earlier), earlier)
     before = account.seen_by_operator()
-    node.ctl("restore", backup, "--user", ann)
+    node.ctl("backup", "restore", backup, "--user", ann)
     same((account.seen_by_operator(), account.secure()["removed"]), (before, []), "after a restore")
     account.ctl("unlock")
     password_set(node, ann)
@@ -238,11 +238,11 @@ def successor(node):
 
 def recreate(t, node, *users):
     backup = os.path.join(t.folder(users[0].split("@")[0]), "backup")
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     for user in users:
         node.ctl("user", "remove", user, "--yes")
     for user in users:
-        node.ctl("restore", backup, "--user", user, "--into-new-account")
+        node.ctl("backup", "restore", backup, "--user", user, "--into-new-account")
 
 
 def included_script(t, node):

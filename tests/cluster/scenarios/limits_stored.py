@@ -179,9 +179,9 @@ def downloaded(a):
 
 def restored(a):
     wanted, path = a.contents(), os.path.join(a.node.cluster.dir, "backup")
-    a.node.ctl("backup", path, "--plain")
+    a.node.ctl("backup", "run", path, "--plain")
     a.node.ctl("user", "remove", a.user, "--yes")
-    a.node.ctl("restore", path, "--user", a.user, "--into-new-account", timeout=TIMEOUT_S)
+    a.node.ctl("backup", "restore", path, "--user", a.user, "--into-new-account", timeout=TIMEOUT_S)
     compare(Account(a.node, a.user), wanted, "lost by a restore")
 
 

@@ -59,8 +59,8 @@ def run(t):
     bob.logout()
 
     backup = os.path.join(t.dir, "backup")
-    node.ctl("backup", backup, "--plain")
-    node.ctl("restore", backup, "--user", ANN, "--mailbox", LONG, "--to", "Restored")
+    node.ctl("backup", "run", backup, "--plain")
+    node.ctl("backup", "restore", backup, "--user", ANN, "--mailbox", LONG, "--to", "Restored")
     check(keywords(ann, "Restored") == messages, "the restore lost keywords")
     ann.do(f'DELETE "{LONG}"')
     node.ctl("undelete", ANN, "--mailbox", LONG)

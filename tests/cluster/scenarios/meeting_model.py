@@ -283,7 +283,7 @@ class History:
         return "the meeting"
 
     def backup(self, m):
-        self.firm.ctl("backup", self.folder, "--plain")
+        self.firm.ctl("backup", "run", self.folder, "--plain")
         self.backed_up = {(party, uid): event for party in self.firm.people for uid, (_, event) in party.copies.items()}
         return "of the cluster"
 
@@ -291,7 +291,7 @@ class History:
         """It brings back whatever the user lacks, so only if that is this meeting."""
         if [uid for party, uid in self.backed_up if party is m.organizer and uid not in party.copies] != [m.uid] or m.way != "dav":
             return None
-        self.firm.ctl("restore", self.folder, "--user", m.organizer.address)
+        self.firm.ctl("backup", "restore", self.folder, "--user", m.organizer.address)
         m.organizer.disconnect()
         self.revived(m, self.backed_up[m.organizer, m.uid])
         return f"{m.organizer}"

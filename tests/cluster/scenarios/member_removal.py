@@ -1,4 +1,4 @@
-"""A node can be switched off as soon as `member remove` has reported its removal, down to the last node."""
+"""A node can be switched off as soon as `node remove` has reported its removal, down to the last node."""
 from support.cluster import UNAVAILABLE, check, wait_for
 from support.health import lead
 from support.members import remove
@@ -20,7 +20,7 @@ def uncommitted(t):
         cluster.wait_well()
         lead(leader)
         paused.pause()
-        r = leaving.ctl("member", "remove", leaving.name, "--yes", "--force", "--wait", "--timeout", "10", ok=False)
+        r = leaving.ctl("node", "remove", leaving.name, "--yes", "--force", "--wait", "--timeout", "10", ok=False)
         return "lose its quorum" not in r.stderr and "try again" not in r.stderr and r
     r = wait_for(attempt, 90, "the leader always notices the pause first")
     check(r.returncode == UNAVAILABLE and "Removed" not in r.stdout, f"before the commit: {r.stdout}{r.stderr}")

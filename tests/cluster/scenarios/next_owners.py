@@ -37,7 +37,7 @@ def reused_addresses(w):
     backup = os.path.join(w.cluster.dir, "before-removal")
     restored = w.user("restored", rule)
     w.ctl("user", "forward", restored, f"ann+forward@{DOMAIN}", "--keep")
-    w.ctl("backup", backup, "--plain")
+    w.ctl("backup", "run", backup, "--plain")
     remove(w, "user", restored)
     scheduled = User(w.node, cy)
     submission = scheduled.send(f"To: {ann}", envelope=envelope(cy, ann, HOLDFOR="3"))
@@ -51,7 +51,7 @@ def reused_addresses(w):
     w.ctl("domain", "add", DOMAIN, "--catch-all", "none")
     w.user("ann")
     w.ctl("alias", "set", desk, ann)
-    w.ctl("restore", backup, "--user", restored, "--into-new-account")
+    w.ctl("backup", "restore", backup, "--user", restored, "--into-new-account")
     w.send("first", bob, detail, notifier, includer, bystander, restored)
     for user in detail, notifier, includer, restored:
         w.has(user, ["first", NOTICE])

@@ -298,16 +298,16 @@ class Scenario:
         check(r.returncode == 0, f"maild restore: {r.stdout}{r.stderr}")
         node.start()
         wait_for(node.ready, 120, "the restored node does not serve")
-        node.ctl("storage", "backup", "remove", "--yes")  # its restore point would keep the packs
+        node.ctl("backup", "remove", "--yes")  # its restore point would keep the packs
 
     def disaster(self):
         first = self.nodes[0]
         for name, value in ("backup.cold_mail", "refer"), ("backup.every_hours", "0"):
             first.ctl("settings", "set", name, value, "--yes")
-        first.ctl("storage", "backup", "set", *self.backups.options(), text=self.backups.secret_key)
+        first.ctl("backup", "set", *self.backups.options(), text=self.backups.secret_key)
         with open(self.key_file, "w") as f:
             f.write(first.ctl("storage", "key", "export").stdout)
-        check(json.loads(first.ctl("storage", "backup", "run", "--json").stdout)["cold"], "the backup refers to no cold mail")
+        check(json.loads(first.ctl("backup", "run", "--json").stdout)["cold"], "the backup refers to no cold mail")
         for node in self.cluster.nodes:
             destroy(node)
         self.restore(first)

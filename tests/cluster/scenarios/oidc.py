@@ -286,7 +286,7 @@ def secret_is_kept(cluster, ours, backup):
     node.ctl("cluster", "renew")
     node.ctl("domain", "rename", "example.org", "renamed.example")
     expect("accepted", "an opaque token after apply, renew and rename", node, "ann@renamed.example", ours.token(ANN, format="opaque"))
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     for domain in ("renamed.example", "example.net"):
         node.ctl("oidc", "remove", domain, "--yes")
     wait_for(lambda: not any(map(offers_tokens, cluster.nodes)), 30, "OAUTHBEARER is still offered")

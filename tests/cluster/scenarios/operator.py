@@ -69,8 +69,8 @@ def moved(t, cluster):
     uptime_ms = cluster.members()[node.name]["uptime_ms"]
     check(uptime_ms >= 5000, f"the port is blamed {uptime_ms} ms after the start, when a healthy node may not have been redialed yet")
     node.stop()
-    first.ctl("member", "readdress", node.name, "127.0.0.1:1")
-    check(address(cluster, node) == "127.0.0.1:1", "member readdress changes nothing")
+    first.ctl("node", "readdress", node.name, "127.0.0.1:1")
+    check(address(cluster, node) == "127.0.0.1:1", "node readdress changes nothing")
     node.configure("peer", advertise=None)
     node.start()  # nobody finds it, so it finds them
     wait_for(lambda: address(cluster, node) == old, 30, lambda: f"its address stays {address(cluster, node)}")

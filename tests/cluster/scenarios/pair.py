@@ -151,7 +151,7 @@ def new_members(a, c):
     c.machines_add(2)
     first = c.nodes[0]
     for n in c.nodes[1:]:
-        token = json.loads(first.ctl("member", "add", n.name, f"127.0.0.1:{n.port['peer']}", "--json").stdout)["token"]
+        token = json.loads(first.ctl("node", "add", n.name, f"127.0.0.1:{n.port['peer']}", "--json").stdout)["token"]
         accept_refused(a, INVALID, token, "c")
         n.start()
         n.ctl("cluster", "join", "--wait", text=token + "\n")

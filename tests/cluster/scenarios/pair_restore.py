@@ -45,7 +45,7 @@ class Scenario:
         check(self.user not in self.a.ctl("user", "list").stdout + self.a.ctl("export").stdout, "the retained copy is listed")
         for verb in "show", "lock":
             raises("in the paired cluster b", self.a.ctl, "user", verb, self.user)
-        raises("has moved", self.a.ctl, "restore", *self.source, "--user", self.user)
+        raises("has moved", self.a.ctl, "backup", "restore", *self.source, "--user", self.user)
         raises("cluster b has the domain", self.a.ctl, "domain", "claim", DOMAIN, "--force", "--yes")
 
     def restored_source_defers_writes(self):
@@ -166,8 +166,8 @@ class Scenario:
         wait_problem(self.a, "domain-copy-kept")
         check(owner(self.a)["purge_ms"] is None, "the copy has a purge time")
 
-        raises("no retained copy", self.b.ctl, "restore", *early, "--retained-domain", DOMAIN)
-        merge = "restore", *backup_point(self.a, early[0]), "--retained-domain", DOMAIN.upper()
+        raises("no retained copy", self.b.ctl, "backup", "restore", *early, "--retained-domain", DOMAIN)
+        merge = "backup", "restore", *backup_point(self.a, early[0]), "--retained-domain", DOMAIN.upper()
         raises("at its owner", self.a.ctl, *merge)
         self.unmerged_is({"messages": 1, "items": 1}, *merge, "--since", time.strftime("%Y-%m-%d", time.gmtime(time.time() + 86400)))
         for selection in ("--mailbox", "Trash"), ("--until", "2001-01-01"):

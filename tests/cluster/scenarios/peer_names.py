@@ -52,7 +52,7 @@ class Site:
             node.start()
 
     def wait_announced(self, part):
-        wait_for(lambda: all(n.ctl("member", "list").stdout.count(part) == len(self.nodes) for n in self.nodes), 90,
+        wait_for(lambda: all(n.ctl("node", "list").stdout.count(part) == len(self.nodes) for n in self.nodes), 90,
                  "the new addresses are not announced", every=0.5)
 
     def wait_saved(self, address):
@@ -119,7 +119,7 @@ def not_remembered(site):
     site.cluster.machines_add(1)
     new = site.cluster.nodes[3]
     site.resolve("127.0.0.2", SLOW_S)
-    token = json.loads(first.ctl("member", "add", new.name, f"127.0.0.1:{new.port['peer']}", "--json").stdout)["token"]
+    token = json.loads(first.ctl("node", "add", new.name, f"127.0.0.1:{new.port['peer']}", "--json").stdout)["token"]
     r = site.maild(new, "join", text=token)
     check(r.returncode == 0, f"a node cannot join with a slow resolver: {r.stdout}")
 

@@ -80,7 +80,7 @@ def only_the_undo_restores(o):
     own, other = (Api.with_token(o.node, "--domain", domain, name=domain) for domain in ("example.org", "example.net"))
     invite(o, "bonus")
     backup = o.cluster.dir + "/backup"
-    o.ctl("backup", backup, "--plain")
+    o.ctl("backup", "run", backup, "--plain")
     expunge(o, ANN, "bonus")
     same(state(), ([(BOB, False), (CAT, False)], [True] * 3), "before the purge")
     done = own.call("mail purge", subject="bonus")
@@ -90,7 +90,7 @@ def only_the_undo_restores(o):
         o.ctl("undelete", user, "--since", "1h")
         fails(o, "its purge is undone", "undelete", user, "--uid", "bonus")
     o.ctl("undelete", "matching", "--deleted-since", "1h", "--subject", "bonus")
-    o.ctl("restore", backup, "--user", BOB)
+    o.ctl("backup", "restore", backup, "--user", BOB)
     same(other.call("undelete matching", purge=done["purge"])["restored"], 0, "an undo by another customer")
     same(state(), ([(BOB, True)], [False] * 3), "after restoring deleted mail and events")
     same((found(o, "bonus")[0]["purge"], purge(o, "bonus")["undo"]), (done["purge"], None), "the held copy, and a second purge")

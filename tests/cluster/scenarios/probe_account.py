@@ -122,7 +122,7 @@ def restored(t, cluster, node):
     heartbeat, backup = Hooks(t), t.folder("backup")
     node.ctl("settings", "set", "heartbeat.url", heartbeat.url)
     wait_for(lambda: heartbeat.requests, 60, "the heartbeat URL is not called")
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     node.ctl("backup", "drill", backup)
     password = password_received(cluster, node)
     incidents = incident_ids(node, Hooks(t))

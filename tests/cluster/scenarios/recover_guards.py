@@ -67,7 +67,7 @@ def concurrent(cluster):
 def restored(t, cluster):
     """The old members' records are still there, and one of them has this node's address."""
     node, backup = cluster.nodes[0], os.path.join(t.folder("backups"), "backup")
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     node.stop()
     shutil.rmtree(node.data)
     for words in ("restore", backup), ("recover", "--lead"):

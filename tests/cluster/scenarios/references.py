@@ -51,7 +51,7 @@ def removal(t, node):
     effects = {e["code"]: e["names"] for e in ask(node, "user", "remove", ANN, "--preview")["effects"]}
     equal((effects["alias-emptied"], effects["list-closed"]), ([OWN], [PAYROLL]))
     folder = os.path.join(t.dir, "backup")
-    node.ctl("backup", folder, "--plain")
+    node.ctl("backup", "run", folder, "--plain")
 
     equal(ask(node, "user", "remove", ANN, "--yes")["references"], found)
     equal([aliases(node)[PAYROLL][key] for key in ("targets", "senders", "send_as")], [[BOB], ["none"], ["none"]])
@@ -65,7 +65,7 @@ def removal(t, node):
     equal(add_user(node, ANN)["inherits"], [{"kind": "script", "name": f"rules of {CY}"}])
     equal([r["kind"] for r in ask(node, "user", "references", ANN)["references"]], ["script"])
     node.ctl("user", "remove", ANN, "--yes")
-    notes = ask(node, "restore", folder, "--user", ANN, "--into-new-account")["notes"]
+    notes = ask(node, "backup", "restore", folder, "--user", ANN, "--into-new-account")["notes"]
     check(any(PAYROLL in note for note in notes), f"the restore names no list: {notes}")
     equal([aliases(node)[name]["targets"] for name in (OWN, PAYROLL)], [[ANN], [BOB]])
     wait_for_notice(node, "alias-leads-nowhere", [])

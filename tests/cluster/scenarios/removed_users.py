@@ -132,7 +132,7 @@ def restores_and_purges(t, node):
     user_add(node, user)
     for to, subject in (user, "early"), (user, "late"), (BOB, "early"), (BOB, "late"):
         deliver(node, to, subject)
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     early = ask(node, "mail", "purge", "--subject", "early", "--yes")["purge"]
     partly(node, "undelete", user, "--message", "<early@far.example>")
     equal([node.ctl("undelete", user, option, "nope", ok=False).returncode for option in ("--message", "--uid")], [3, 3])

@@ -70,7 +70,7 @@ def user_rename(w):
     w.set("journal.to", journal)
     w.set("journal.of", DOMAIN)
     backup = os.path.join(w.cluster.dir, "backup")
-    w.ctl("backup", backup, "--plain")
+    w.ctl("backup", "run", backup, "--plain")
     session = Imap(w.cluster.nodes[1], ann)
     before = session.fetch_all("INBOX")
 
@@ -101,7 +101,7 @@ def user_rename(w):
         w.send(name, f"{to}@{DOMAIN}")
     w.has(lee, ["before", "list", "catch-all", "forward"])
     w.has(lee, ["filed"], "Archive")
-    restored = ask(w, "restore", backup, "--user", lee)
+    restored = ask(w, "backup", "restore", backup, "--user", lee)
     check(restored["present"] == 1 and not restored["account_made"], f"the backup does not know the renamed user: {restored}")
 
     w.ctl("domain", "add", DOMAIN, "--catch-all", "none")
@@ -216,7 +216,7 @@ def domain_rename(w):
     w.ctl("apply", "-", text="".join(json.dumps(line) + "\n" for line in lines))
     w.ctl("domain", "add", DOMAIN, "--catch-all", f"u0@{DOMAIN}")
     backup = os.path.join(w.cluster.dir, "before-domain-rename")
-    w.ctl("backup", backup, "--plain")
+    w.ctl("backup", "run", backup, "--plain")
     sent = set()
     for _ in range(3):
         resumed, names = interrupted_rename(w, DOMAIN, NEW)
@@ -234,7 +234,7 @@ def domain_rename(w):
     w.has(f"u0@{NEW}", ["policy"], "Junk")
     w.ctl("user", "remove", f"u2@{NEW}", "--yes")
     for made in True, False:
-        check(ask(w, "restore", backup, "--user", f"u2@{NEW}", "--into-new-account")["account_made"] == made,
+        check(ask(w, "backup", "restore", backup, "--user", f"u2@{NEW}", "--into-new-account")["account_made"] == made,
               "restore by the domain's new name")
     check(ask(w, "user", "show", f"u2@{NEW}")["address"] == f"u2@{NEW}", "the restored user has the old domain")
     keys_publish(w, NEW)

@@ -1,4 +1,4 @@
-"""mailctl restore into a running cluster: --since, undelete, reused addresses, hidden directories, and the age of the last backup.
+"""mailctl backup restore into a running cluster: --since, undelete, reused addresses, hidden directories, and the age of the last backup.
 The backup commands without a directory."""
 import json
 import math
@@ -23,7 +23,7 @@ def expect(node, user, wanted, when):
 
 
 def restore(node, folder, *words):
-    return json.loads(node.ctl("restore", folder, "--json", *words).stdout)
+    return json.loads(node.ctl("backup", "restore", folder, "--json", *words).stdout)
 
 
 def add_again(node, user):
@@ -35,9 +35,9 @@ def backup_age(cluster, folder):
     first, other = cluster.nodes[:2]
     check("Last backup: none recorded" in first.ctl("status", ok=False).stdout, "status does not say that there is no backup")
     check(first.metric("merlion_backup_age_seconds") == math.inf, "there is a backup age without a backup")
-    check(other.ctl("backup", cluster.dir, ok=False).returncode == REFUSED, "a backup is written among other files")
+    check(other.ctl("backup", "run", cluster.dir, ok=False).returncode == REFUSED, "a backup is written among other files")
     check(cluster.status(other)["backup_age_ms"] is None, "a failed backup is recorded")
-    other.ctl("backup", folder)
+    other.ctl("backup", "run", folder)
     wait_for(lambda: cluster.status(first)["backup_age_ms"] is not None, 30, "another node does not report the backup")
     check(" ago" in first.ctl("status", ok=False).stdout, "status does not show the age")
     check(first.metric("merlion_backup_age_seconds") < math.inf, "the metric does not show the age")
@@ -74,7 +74,7 @@ def since(node, folder, user):
     with open(mbox, "w") as f:
         f.write("From a@example.net Fri Mar  1 10:00:00 2024\nSubject: imported\n\ntext\n\n")
     node.ctl("import", mbox, "--user", user)
-    node.ctl("backup", folder)
+    node.ctl("backup", "run", folder)
     for mailbox, which in ("INBOX", "2:*"), ("Drafts", "1"), ("Archive", "1"), ("Imported", "1"):
         expunge(c, mailbox, which)
     when = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(boundary))
@@ -99,8 +99,8 @@ def with_undelete(node, folder, user):
         c.select("Work")
         c.do("COPY 1:* Work")
     whole = counts(node, user)
-    node.ctl("backup", folder)
-    restoring, undeleting = ["restore", folder, "--user", user], ["undelete", user]
+    node.ctl("backup", "run", folder)
+    restoring, undeleting = ["backup", "restore", folder, "--user", user], ["undelete", user]
     for order in (restoring, undeleting), (undeleting, restoring):
         expunge(c, "INBOX", "2:*")
         c.do("DELETE Work")
@@ -127,14 +127,14 @@ def reused_address(node, folder, reused, aliased, removed):
     c = Imap(node, removed)
     c.do(f"SETACL Archive {reused} lr")
     c.logout()
-    node.ctl("backup", folder)
+    node.ctl("backup", "run", folder)
     add_again(node, reused)
     node.ctl("user", "remove", aliased, "--yes")
     node.ctl("alias", "add", aliased, reused)
     node.ctl("user", "erase", removed, "--yes")
 
     for run in "first", "second":  # the second run recognizes the account that the first one re-created
-        r = node.ctl("restore", folder, "--json", ok=False)
+        r = node.ctl("backup", "restore", folder, "--json", ok=False)
         said = json.loads(r.stdout)
         notes = " ".join(said["notes"])
         check(r.returncode == 1 and said["skipped_users"] == 2 and reused in notes and aliased in notes, f"{run} restore of all: {said}")
@@ -143,13 +143,13 @@ def reused_address(node, folder, reused, aliased, removed):
     shares = json.loads(node.ctl("share", "list", "--json").stdout)["shares"]
     check(not shares, f"the new account inherits shares: {shares}")
     for words in [reused], [aliased, "--into-new-account"]:
-        r = node.ctl("restore", folder, "--user", *words, ok=False)
+        r = node.ctl("backup", "restore", folder, "--user", *words, ok=False)
         check(r.returncode == REFUSED and "now belongs to" in r.stderr, f"restore --user {words}: {r}")
     restore(node, folder, "--user", reused, "--into-new-account")
     expect(node, reused, {"INBOX": 1}, "--into-new-account")
 
     # A backup of the re-created account fits the account that an older backup re-creates.
-    node.ctl("backup", folder + "-later")
+    node.ctl("backup", "run", folder + "-later")
     node.ctl("user", "erase", removed, "--yes")
     restore(node, folder, "--user", removed)
     check(restore(node, folder + "-later", "--user", removed)["present"] == 1, "a later backup does not fit")
@@ -167,23 +167,23 @@ def full_users(node, folder):
             c.append("INBOX", message(str(i) * 500))
         c.logout()
     node.ctl("user", "quota", full, "1K")
-    node.ctl("backup", folder)
+    node.ctl("backup", "run", folder)
     for user in users:
         c = Imap(node, user)
         expunge(c, "INBOX")
         c.logout()
-    r = node.ctl("restore", folder, "--json", ok=False)
+    r = node.ctl("backup", "restore", folder, "--json", ok=False)
     said = json.loads(r.stdout)
     check(r.returncode == 1 and said["over_quota_users"] == 1 and any(full in note for note in said["notes"]), r)
     expect(node, later, {"INBOX": 3}, "after a user who is over quota")
-    r = node.ctl("restore", folder, "--user", full, ok=False)
+    r = node.ctl("backup", "restore", folder, "--user", full, ok=False)
     check(r.returncode and full in r.stderr and "over quota" in r.stderr, r)
 
     def quotas():
         return {key: value for key, value in json.loads(node.ctl("user", "show", full, "--json").stdout).items() if "quota" in key}
     before = quotas()
     node.ctl("user", "erase", full, "--yes")
-    said = node.ctl("restore", folder, "--user", full).stdout
+    said = node.ctl("backup", "restore", folder, "--user", full).stdout
     check(f"Re-created {full}" in said and "Withheld" not in said, said)
     expect(node, full, {"INBOX": 3}, "a full user was re-created")
     check(quotas() == before and 1024 in before.values(), f"{quotas()}, and before: {before}")
@@ -199,14 +199,14 @@ def deleted_mail(node, folder):
         expunge(c, "INBOX")
         c.logout()
     node.ctl("user", "hold", held)
-    node.ctl("backup", folder)
+    node.ctl("backup", "run", folder)
     node.ctl("user", "erase", plain, "--yes")
     for user in users:
         said = restore(node, folder, "--user", user)
         check("deleted messages that were left out: 1." in str(said["notes"]), said)
     node.ctl("user", "release", held, "--yes")
     node.ctl("user", "erase", held, "--yes")
-    said = partly(node, "restore", folder, "--user", held)
+    said = partly(node, "backup", "restore", folder, "--user", held)
     check("on legal hold that were left out: 1." in str(said["incomplete"]), said)
 
 
@@ -221,7 +221,7 @@ def by_source(cluster, folder):
     for name in ("Projects", "Projects/2026"):
         c.do(f'CREATE "{name}"')
         c.append(name, message(name))
-    node.ctl("backup", folder)
+    node.ctl("backup", "run", folder)
     for name in ("Projects/2026", "Projects"):
         c.do(f'DELETE "{name}"')
     c.logout()
@@ -248,10 +248,10 @@ def other_cluster(t, folder, key_file, user):
     """The first account of each cluster has the same id."""
     cluster = t.cluster(nodes=1)
     check(cluster.add_users(1) == [user], "the test needs the same first user")
-    r = cluster.nodes[0].ctl("restore", folder, "--user", user, ok=False)
+    r = cluster.nodes[0].ctl("backup", "restore", folder, "--user", user, ok=False)
     check(r.returncode and "storage key import" in r.stderr, f"without the other cluster's keys: {r}")
     cluster.nodes[0].ctl("storage", "key", "import", "--key-file", key_file)
-    r = cluster.nodes[0].ctl("restore", folder, "--user", user, ok=False)
+    r = cluster.nodes[0].ctl("backup", "restore", folder, "--user", user, ok=False)
     check(r.returncode == REFUSED and "now belongs to" in r.stderr, f"an account of another cluster is taken for the same: {r}")
 
 
@@ -259,8 +259,8 @@ def without_keys(t):
     """The backup names the key of the renewal, which the restored node will never have."""
     cluster, folder = t.cluster(nodes=1), os.path.join(t.dir, "keyless")
     cluster.nodes[0].ctl("cluster", "renew")
-    cluster.nodes[0].ctl("backup", folder, "--no-keys", "--plain")
-    point = json.loads(restored_node(cluster, folder).ctl("backup", folder + "-next", "--plain", "--json").stdout)["point"]
+    cluster.nodes[0].ctl("backup", "run", folder, "--no-keys", "--plain")
+    point = json.loads(restored_node(cluster, folder).ctl("backup", "run", folder + "-next", "--plain", "--json").stdout)["point"]
     check("keys" in os.listdir(os.path.join(folder + "-next", "points", point)), "the next backup lacks the keys")
 
 

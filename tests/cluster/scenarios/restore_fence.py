@@ -28,7 +28,7 @@ def run(t):
     t.cleanups.append(sink.end)
     first.ctl("settings", "set", "queue.hosts", f"later.example 127.0.0.1:{sink.port}")
     user, = cluster.add_users(1)
-    first.ctl("backup", backup, "--plain")
+    first.ctl("backup", "run", backup, "--plain")
 
     def serve(domain):
         wait_for(lambda: old[0].ctl("domain", "add", domain, ok=False).returncode == 0, 60, "the running cluster has stopped")
@@ -59,7 +59,7 @@ def run(t):
         wait_for(lambda: not node.pid(), 30, lambda: f"{node.name} is not fenced: {node.log_tail()}")
         said = node.log_text()[seen:]
         check(FENCED in said and "serving clients" not in said, f"{node.name} is not fenced in time: {said}")
-    token = json.loads(first.ctl("member", "add", old[0].name, f"{old[0].host}:{old[0].port['peer']}", "--json").stdout)["token"]
+    token = json.loads(first.ctl("node", "add", old[0].name, f"{old[0].host}:{old[0].port['peer']}", "--json").stdout)["token"]
     first.stop()
     for node in old:
         node.start()

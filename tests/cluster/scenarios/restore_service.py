@@ -17,7 +17,7 @@ def backed_up(lan):
         session.append("INBOX", None, None, b"Subject: kept\r\n\r\nHello.\r\n")
     wait_for(lambda: any(job["name"] == "config-copy" and job["runs"] and job["ok"] for job in old.ask("node jobs")["jobs"]), PATIENCE_S,
              lambda: old.ctl("node", "jobs"), 0.3)
-    old.ctl("backup", backup, "--key-to", lan.dir / "storage.key")
+    old.ctl("backup", "run", backup, "--key-to", lan.dir / "storage.key")
     check(not old.works(f"grep -rqF -e \"$(sed -n 2p {lan.dir}/mail.key)\" -e 'by hand' /var/lib/merlion {backup}"),
           "a copy is not encrypted")
     return old, backup

@@ -62,7 +62,7 @@ def revocations(node: Node, backup: str) -> None:
     node.ctl("user", "networks", CY, "--all", "127.0.0.0/8,192.0.2.0/24")
     node.ctl("user", "forward", EVE, BOB)
     old = node.ctl("export", "--hashes").stdout
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
 
     node.ctl("user", "app-password", "remove", ANN, "stolen", "--yes")
     node.ctl("user", "forward", ANN, BOB)
@@ -158,7 +158,7 @@ def recovery_codes(node: Node, backup: str) -> None:
     for user in users:
         node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
     apps = [enrolled(node, user) for user in users]
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
     totp(node, "verify", users[0], apps[0].recovery[0])
     for user, left in zip(users, (0, 10)):
         node.ctl("user", "remove", user, "--yes")

@@ -145,7 +145,7 @@ def moved(r):
 
 
 def node_lost(r):
-    said = r.node("mail1").ctl("member", "replace", "node2", "node2", "127.0.0.1:1", "--yes", ok=False).stderr
+    said = r.node("mail1").ctl("node", "replace", "node2", "node2", "127.0.0.1:1", "--yes", ok=False).stderr
     check("is still running" in said, f"a node that runs is replaced: {said}")
     r.lead("mail2")
     r.bury("mail2")

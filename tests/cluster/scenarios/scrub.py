@@ -61,7 +61,7 @@ def backup_fetches_from_a_peer(cluster, messages, backup):
     corrupt(node, messages[-1])
     node.start()
     cluster.wait_well()
-    code, result = ctl_json(node, "backup", backup, "--plain")
+    code, result = ctl_json(node, "backup", "run", backup, "--plain")
     check(code == 0 and result["lost"] == 0, f"the backup omits a body that a peer has: {result}")
     node.configure("store", scrub_interval_s=1)
 
@@ -106,7 +106,7 @@ def repaired_from_a_backup(t, cluster, user, messages, backup):
     wait_alert(first, "bodies-lost", "page")
     fetch_is_refused(first, user, 2)
     incomplete = os.path.join(cluster.dir, "incomplete")
-    r = first.ctl("backup", incomplete, "--plain", ok=False)
+    r = first.ctl("backup", "run", incomplete, "--plain", ok=False)
     check(r.returncode == 1 and "backup is incomplete" in r.stderr, f"an incomplete backup: {r}")
     wait_problem(first, "backup-failing")
     check(ctl_json(first, "backup", "status")[1]["backups"][0]["outcome"] == "incomplete", "backup status hides the loss")
@@ -115,9 +115,9 @@ def repaired_from_a_backup(t, cluster, user, messages, backup):
     check(ctl_json(first, "backup", "verify", incomplete)[0] == 1, "an incomplete backup verifies")
     code, result = ctl_json(first, "backup", "run", incomplete, "--plain", "--drill")
     check((code, result["drill"]["lost"]) == (1, 2), f"a backup with a drill that fails: {code} {result}")
-    result = ctl_json(first, "restore", incomplete, "--user", user)[1]
+    result = ctl_json(first, "backup", "restore", incomplete, "--user", user)[1]
     check((result["repaired"], result["lost"]) == (0, 2), f"restore from the incomplete backup: {result}")
-    result = ctl_json(first, "restore", backup, "--user", user)[1]
+    result = ctl_json(first, "backup", "restore", backup, "--user", user)[1]
     check((result["restored"], result["repaired"], result["lost"]) == (0, 2, 0), f"restore: {result}")
     wait_for(lambda: all(n.metric("merlion_bodies_missing") == 0 for n in cluster.nodes), 30, "not all nodes are repaired")
     check(timer_unit_run(t, first, incomplete) == [0, 0], "the timer fails after the repair")

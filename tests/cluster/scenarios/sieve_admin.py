@@ -180,9 +180,9 @@ def apply_and_export(w):
 def restore(w):
     ann, backup = f"ann@{DOMAIN}", str(w.dir / "backup")
     before = sorted(sieve_lines(w))
-    w.raw("backup", backup, "--plain")
+    w.raw("backup", "run", backup, "--plain")
     w.raw("user", "remove", ann, "--yes")
-    w.raw("restore", backup, "--user", ann, "--into-new-account")
+    w.raw("backup", "restore", backup, "--user", ann, "--into-new-account")
     equal(sorted(sieve_lines(w)), before)
     w.send("restored", ann)
     w.has(ann, ["early", "both", "operator", "restored"], "Archive")
@@ -235,9 +235,9 @@ def set_by_user(w):
     equal(sends("staff"), (1, 1))
     w.raw("user", "unlock", una)
     equal((w.json("apply", "-", data=exported)["made"], set_by()), (2, ["user", "user"]))
-    w.raw("backup", backup, "--plain")
+    w.raw("backup", "run", backup, "--plain")
     w.raw("user", "remove", una, "--yes")
-    w.raw("restore", backup, "--user", una, "--into-new-account")
+    w.raw("backup", "restore", backup, "--user", una, "--into-new-account")
     equal(set_by(), ["user", "user"])
 
 

@@ -30,7 +30,7 @@ class Machine(Place):
         return super().here(command).replace("runuser -u merlion", f"runuser -u {pwd.getpwuid(os.getuid()).pw_name}")
 
     def done(self, command, code, said):
-        if ("member remove" in command or "node remove" in command) and code and "still fetching" in said:
+        if "node remove" in command and code and "still fetching" in said:
             raise Unavailable(f"{self.name}# {command}\n{said}")
         return super().done(command, code, said)
 

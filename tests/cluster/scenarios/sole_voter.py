@@ -16,7 +16,7 @@ def run(t):
     cluster = t.cluster(nodes=1, settings=["peer.voters=1"], env=disks.environment(t))
     cluster.machines_add(1)
     voter, standby = cluster.nodes
-    token = json.loads(voter.ctl("member", "add", standby.name, f"127.0.0.1:{standby.port['peer']}", "--json").stdout)["token"]
+    token = json.loads(voter.ctl("node", "add", standby.name, f"127.0.0.1:{standby.port['peer']}", "--json").stdout)["token"]
     subprocess.run([os.path.join(t.build, "maild"), "join", "--config", standby.conf], input=token, text=True,
                    capture_output=True, check=True)
     standby.start()

@@ -108,7 +108,7 @@ class Scenario:
 
     def restore(self):
         backup = os.path.join(self.t.dir, "backup")
-        self.live.ctl("backup", backup, "--plain")
+        self.live.ctl("backup", "run", backup, "--plain")
         destroy(self.copy)
         r = subprocess.run([os.path.join(self.t.build, "maild"), "restore", "--config", self.copy.conf, "--keep-cold", backup],
                            text=True, capture_output=True, env=self.cluster.env)

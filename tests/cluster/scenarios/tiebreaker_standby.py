@@ -138,7 +138,7 @@ class FarSite:
         self.near = self.voters[0]
         self.user, self.other = self.cluster.add_users(2, DOMAIN)
         self.remote.route(self.near)
-        self.near.ctl("member", "role", self.standby.name, "standby", "--wait")
+        self.near.ctl("node", "role", self.standby.name, "standby", "--wait")
 
     def spread(self):
         self.network = Network(self.t, self.cluster)

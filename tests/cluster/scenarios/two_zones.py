@@ -183,8 +183,8 @@ def one_zone_suffices(sites, admin, app):
         raise Failure("a locked user logs in")
     except ImapNo:
         pass
-    node.ctl("member", "add", "node9", f"{node.host}:{node.port['peer'] + 8}")  # an unused port of this node's range
-    node.ctl("member", "remove", "node9", "--yes")
+    node.ctl("node", "add", "node9", f"{node.host}:{node.port['peer'] + 8}")  # an unused port of this node's range
+    node.ctl("node", "remove", "node9", "--yes")
     node.ctl("settings", "set", "leader.prefer", "a")
     for to in sites.follower, sites.leader:
         lead(to)

@@ -77,11 +77,11 @@ def comes_too_late(t, cluster, old):
     conf, member = os.path.join(folder, "maild.conf"), cluster.nodes[0]
     with open(cluster.nodes[1].conf) as f, open(conf, "w") as out:
         out.write(f.read().replace(cluster.nodes[1].name, "late").replace(cluster.nodes[1].data, os.path.join(folder, "data")))
-    token = json.loads(member.ctl("member", "add", "late", "127.0.0.1:9", "--json").stdout)["token"]
+    token = json.loads(member.ctl("node", "add", "late", "127.0.0.1:9", "--json").stdout)["token"]
     r = subprocess.run([old.path, "join", "--config", conf], input=token, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                        timeout=60)
     check(r.returncode == 1 and "install the cluster's version" in r.stdout, f"{old.version} joins: {r.returncode}, {r.stdout}")
-    member.ctl("member", "remove", "late", "--yes")
+    member.ctl("node", "remove", "late", "--yes")
 
 
 def has(now, was):
@@ -178,7 +178,7 @@ def gains_second_zone(cluster, user):
         node.configure("node", zone=zone)
     first.start()
     cluster.wait_well()
-    first.ctl("member", "readdress", first.name, f"{first.host}:{first.port['peer']}")  # the archive has another port
+    first.ctl("node", "readdress", first.name, f"{first.host}:{first.port['peer']}")  # the archive has another port
     cluster.run("join", "2")
     require_two_zones(first)
     Imap(first, user).append("INBOX", b"Subject: in two zones\r\n\r\ntext\r\n")
@@ -270,7 +270,7 @@ def releases_live_on(t):
         contents.same_mail(was["mail"], json.loads(json.dumps(contents.everything(node, users))), f"a finalized node of {version}")  # with EMAILIDs
         said = verify(node, os.path.join(folder, "backup"))
         check(said["damaged"] == 0 and said["lost"] == 0, f"a backup of {version}: {said}")
-        node.ctl("restore", os.path.join(folder, "backup"), "--user", users[0], "--to", "Restored")
+        node.ctl("backup", "restore", os.path.join(folder, "backup"), "--user", users[0], "--to", "Restored")
         backups_follow_format(node, os.path.join(folder, "continued"))
         no_disk_is_blamed(node, f"an upgrade from {version}")
         node.stop()

@@ -45,7 +45,7 @@ def events(t, cluster):
     wait_for(new.ready, 60, "the old leader does not return")
     restart_with_history(old, 0, 0, release=b"0.0.1")
     wait_listed(new, "events", "upgrade", f"{old.name} changed from version 0.0.1 to")
-    new.ctl("backup", os.path.join(t.dir, "backup"), "--plain")
+    new.ctl("backup", "run", os.path.join(t.dir, "backup"), "--plain")
     new.ctl("backup", "drill")
     check(len(wait_listed(new, "events", "drill", "passed")) == 1, "the drill is listed more than once")
 
@@ -97,12 +97,12 @@ def replace_all(cluster):
     cluster.machines_add(3)
     pairs = list(zip(cluster.nodes[:3], cluster.nodes[3:]))
     for old, new in pairs:
-        token = json.loads(old.ctl("member", "add", new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"]
+        token = json.loads(old.ctl("node", "add", new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"]
         new.start()
         new.ctl("cluster", "join", text=token + "\n")
     for old, new in pairs:
         wait_for(new.ready, 60, f"{new.name} does not serve")
-        wait_for(lambda: new.ctl("member", "remove", old.name, "--yes", "--wait", ok=False).returncode == 0, 60, f"{old.name} stays")
+        wait_for(lambda: new.ctl("node", "remove", old.name, "--yes", "--wait", ok=False).returncode == 0, 60, f"{old.name} stays")
         old.kill()
     del cluster.nodes[:3]
 
@@ -165,7 +165,7 @@ def run(t):
     replace_all(cluster)
     check_kept(cluster.nodes[0], "after the replacement of every node")
     backup = os.path.join(t.dir, "last-backup")
-    cluster.nodes[0].ctl("backup", backup, "--plain")
+    cluster.nodes[0].ctl("backup", "run", backup, "--plain")
     node = restored_node(cluster, backup)
     check_kept(node, "after a restore")
     t.say("the records survived new nodes and a restore")

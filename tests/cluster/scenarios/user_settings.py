@@ -70,13 +70,13 @@ def files(t, node):
     exported = node.ctl("export").stdout
     check('"name": "Ann Tan-Lee"' in exported and '"protocols": {"pop3": "off"}' in exported, exported)
     backup = t.folder("backup")
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
 
     node.ctl("user", "name", ANN, "")
     node.ctl("domain", "protocols", "example.org", "--pop3", "default")
     check(json.loads(node.ctl("apply", "-", "--json", text=exported).stdout)["made"] == 2, "apply of an export")
     node.ctl("user", "remove", SCANNER, "--yes")
-    node.ctl("restore", backup, "--user", SCANNER, "--into-new-account")
+    node.ctl("backup", "restore", backup, "--user", SCANNER, "--into-new-account")
     check(node.ctl("export").stdout == exported, "the restored user lacks its settings")
 
 

@@ -17,7 +17,7 @@ def restart(node, section, **values):
 
 
 def invite(member, new):
-    return json.loads(member.ctl("member", "add", new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"] + "\n"
+    return json.loads(member.ctl("node", "add", new.name, f"{new.host}:{new.port['peer']}", "--json").stdout)["token"] + "\n"
 
 
 def inherited(node, other):

@@ -225,7 +225,7 @@ def failures(t, cluster):
     leader = cluster.leader()
     second, last = [node for node in cluster.nodes if node is not leader]
     api, backup = logged_in(leader, ANN), t.folder("backup")
-    leader.ctl("backup", backup, "--plain")
+    leader.ctl("backup", "run", backup, "--plain")
     leader.kill()
     wait_for(lambda: second.ready() and last.ready(), 60, "no new leader")
     api.on(second).call("user name", address=ANN, name="Ann Tan")

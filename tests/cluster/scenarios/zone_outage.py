@@ -35,7 +35,7 @@ class Requests:
         self.owner, self.sender, self.canceler, self.restored = (sites.new_user() for _ in range(4))
         for user in self.owner, self.restored:
             with_message(self.node, user).logout()
-        self.node.ctl("backup", f"{self.dir}/backup", "--plain")
+        self.node.ctl("backup", "run", f"{self.dir}/backup", "--plain")
         self.expunge(self.restored)
         self.old_email, _ = scheduled(Jmap(self.node, self.sender), self.sender)
         self.token = ask(self.node, "token", "add", "provisioning", "--role", "administrator")["token"]
@@ -92,7 +92,7 @@ class Requests:
         for part in "cur", "new", "tmp":
             self.file(f"Maildir/{part}/1700000000.{part}", message(part))
         self.mailctl("import", f"{self.dir}/Maildir", "--user", self.sender)
-        self.mailctl("restore", f"{self.dir}/backup", "--user", self.restored)
+        self.mailctl("backup", "restore", f"{self.dir}/backup", "--user", self.restored)
         self.plans = [("apply", self.file("domains.jsonl", NEW_DOMAIN.encode())),
                       ("user", "import", self.file("users.csv", f"user,name\n{self.owner},Owner\n".encode()))]
         for words in self.plans:
@@ -163,9 +163,9 @@ def revoking_works(sites, user, thief):
 
 
 def backups_work(sites):
-    sites.follower.ctl("backup", f"{sites.cluster.dir}/during", "--plain")
-    point = ask(sites.follower, "storage", "backup", "run")["point"]
-    check(point in sites.leader.ctl("--json", "storage", "backup", "status").stdout, "the backup is not recorded")
+    sites.follower.ctl("backup", "run", f"{sites.cluster.dir}/during", "--plain")
+    point = ask(sites.follower, "backup", "run")["point"]
+    check(point in sites.leader.ctl("--json", "backup", "bucket").stdout, "the backup is not recorded")
 
 
 def outage(t, bucket_url):
@@ -174,7 +174,7 @@ def outage(t, bucket_url):
     sites.spread()
     sites.set("backup.every_hours", "0")
     sites.leader.ctl("storage", "key", "export")
-    sites.leader.ctl("storage", "backup", "set", "--endpoint", bucket_url, "--region", "here", "--bucket", "backup", "--access-key", "key",
+    sites.leader.ctl("backup", "set", "--endpoint", bucket_url, "--region", "here", "--bucket", "backup", "--access-key", "key",
                      text="secret\n")
     sites.require_two()
     check(sites.deliver() == ACKNOWLEDGED, "mail is refused with both zones")

@@ -61,12 +61,12 @@ def restored_after(*steps):
     def step(d):
         folder = os.path.join(d.admin.cluster.dir, f"backup-{d.number}")
         with BACKUP_LOCK:
-            d.ctl("backup", folder, "--plain")
+            d.ctl("backup", "run", folder, "--plain")
             for before_removal in steps:
                 before_removal(d)
             for user in d.local:
                 d.ctl("user", "remove", d.address(user))
-                d.ctl("restore", folder, "--user", d.address(user), "--into-new-account")
+                d.ctl("backup", "restore", folder, "--user", d.address(user), "--into-new-account")
     return step
 
 

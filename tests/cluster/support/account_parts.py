@@ -124,4 +124,4 @@ def same_parts(u, when, got, expected):
 
 def interrupt(node, folder, address):
     """A mailbox name that is too long stops the restore after it has created the account."""
-    fails(node, "invalid mailbox name", "restore", folder, "--user", address, "--to", "x" * 999)
+    fails(node, "invalid mailbox name", "backup", "restore", folder, "--user", address, "--to", "x" * 999)

@@ -19,7 +19,7 @@ class Backups:
         self.ann, self.bob = self.cluster.add_users(2)
         self.mail, self.key_file = Mail(), os.path.join(self.cluster.dir, "storage.key")
         self.set("backup.every_hours", "0")
-        self.node.ctl("storage", "backup", "set", *bucket.options(), text=bucket.secret_key)
+        self.node.ctl("backup", "set", *bucket.options(), text=bucket.secret_key)
         with open(self.key_file, "w") as f:
             f.write(self.node.ctl("storage", "key", "export").stdout)
 

@@ -36,7 +36,7 @@ def restored_node(cluster, backup):
 
 def backup(node, folder, *words):
     start = time.monotonic()
-    said = json.loads(node.ctl("backup", folder, "--json", *words).stdout)
+    said = json.loads(node.ctl("backup", "run", folder, "--json", *words).stdout)
     said["seconds"] = time.monotonic() - start
     return said
 
@@ -66,7 +66,7 @@ def offline(node, verb, *words, is_paired=True):
 
 
 def backup_point(node, folder):
-    return folder, "--point", json.loads(node.ctl("--json", "backup", folder, "--plain").stdout)["point"]
+    return folder, "--point", json.loads(node.ctl("--json", "backup", "run", folder, "--plain").stdout)["point"]
 
 
 def destroy(node):

@@ -78,7 +78,7 @@ class Rig(Cluster):
     # ---- membership ----
 
     def token(self, node):
-        r = self.nodes[0].ctl("member", "add", node.name, f"127.0.0.1:{node.port['peer']}", "--json")
+        r = self.nodes[0].ctl("node", "add", node.name, f"127.0.0.1:{node.port['peer']}", "--json")
         return json.loads(r.stdout)["token"]
 
     def up(self):
