@@ -214,11 +214,6 @@ static void record_log(const struct admin_call *c, struct note *n)
     arena_close(&arena);
 }
 
-static bool is_replicated(const struct admin_call *c)
-{
-    return admin_is_member(c->host) && admin_format(c) >= STORE_FORMAT_AUDIT;
-}
-
 static bool shows_secret(const char *setting, struct slice value)
 {
     for (struct slice word; (word = slice_word(&value)).n > 0;) {
@@ -234,7 +229,7 @@ static bool shows_secret(const char *setting, struct slice value)
 static void previous_record(const struct admin_call *c, Merlion__Command *command, struct arena *a)
 {
     if (strncmp(c->request.verb->name, "settings ", strlen("settings ")) != 0 ||
-        command->op_case != MERLION__COMMAND__OP_SETTINGS || admin_format(c) < STORE_FORMAT_PREVIOUS_VALUES)
+        command->op_case != MERLION__COMMAND__OP_SETTINGS)
         return;
     const Merlion__Setting *s = command->settings->set[0];
     struct slice value = slice_make(s->expected.data, s->expected.len);
@@ -247,7 +242,7 @@ void audit_propose(const struct admin_call *c, struct note *n, struct proposal *
 {
     struct arena arena = {0};
     Merlion__Command recorded = *command;
-    if (n && is_replicated(c)) {
+    if (n && admin_is_member(c->host)) {
         struct note_view view = note_view_of(c, n);
         recorded.audit = audit_note_pack(&view, &arena);
         previous_record(c, &recorded, &arena);
@@ -341,7 +336,7 @@ static void start_record(struct admin_call *c, admin_handler *handler)
     id_advance(c, false);
     call_describe(c, c->request.verb->name, AUDIT_STARTED, &s->note);
     record_log(c, &s->note);
-    if (is_replicated(c))
+    if (s->was_member)
         replication_now(c->host->services->replication, &now);
     if (now.writable)
         start_propose(s);
@@ -349,7 +344,6 @@ static void start_record(struct admin_call *c, admin_handler *handler)
         start_write(s);
 }
 
-/* Releases before format 4 would show the start and the end of a call as two operations. */
 void audit_call_run(struct admin_call *c, admin_handler *handler)
 {
     const struct admin_request *r = &c->request;
@@ -357,8 +351,7 @@ void audit_call_run(struct admin_call *c, admin_handler *handler)
         c->audit.id = c->client->transfer_id;
     c->client->transfer = NULL;
     bool has_mail = admin_is_member(c->host) || c->host->services->given_up;
-    if (c->audit.id == 0 && has_mail && audit_comes_first(r) &&
-        (audit_is_transfer(r) || admin_format(c) >= STORE_FORMAT_AUDIT))
+    if (c->audit.id == 0 && has_mail && audit_comes_first(r))
         start_record(c, handler);
     else
         handler(c);

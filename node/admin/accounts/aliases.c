@@ -36,11 +36,6 @@ static int wildcard_check(struct admin_call *c, struct slice alias, struct slice
                    "only *@%.*s can stand for everyone in this alias", (int)domain.n, (const char *)domain.p);
         return ERR_INVALID;
     }
-    if (admin_format(c) < STORE_FORMAT_EVERYONE) {
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "a list of everyone in a domain requires data format %d", STORE_FORMAT_EVERYONE);
-        return ERR_VERSION;
-    }
     return 0;
 }
 
@@ -239,7 +234,7 @@ static void sweep_report(struct admin_call *c, json_t *before)
             json_array_remove(before, i);
     notes_add(c, before, "no longer refers to this address");
     notes_add(c, after, "still refers to this address");
-    if (json_array_size(before) > 0 && admin_is_member(c->host) && admin_format(c) >= STORE_FORMAT_DORMANT)
+    if (json_array_size(before) > 0)
         admin_note(admin_result(c), json_sprintf("The removed references return if the alias is added again within %d "
                                                  "days, with one of its former targets.",
                                                  DORMANT_DAYS));
@@ -252,7 +247,7 @@ ADMIN_COROUTINE(alias_delete)
     op.keep_references = admin_arg_bool(&c->request, "keep_references");
     if (!admin_sync(c))
         return;
-    bool sweeps = !op.keep_references && admin_format(c) >= STORE_FORMAT_ALIAS_REMOVAL;
+    bool sweeps = !op.keep_references;
     json_t *before = sweeps ? admin_scan(c, references_scan) : NULL;
     if (!admin_commit(c, &command, "address", "see: mailctl alias list"))
         return;

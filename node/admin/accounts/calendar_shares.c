@@ -155,7 +155,7 @@ static void level_set(struct admin_call *c, enum dav_level level)
     s.level = level;
     int rc = changes_plan(&s, &e);
     if (rc) {
-        admin_fail(c, rc, rc == ERR_VERSION ? "run: mailctl upgrade finalize" : hint, "%s", e.text);
+        admin_fail(c, rc, hint, "%s", e.text);
         return;
     }
     if (s.group.marks && s.group.marks->dav_write->n_changes && !admin_commit_step(c, s.group.marks, hint))

@@ -51,7 +51,7 @@ static bool add(struct search *s, const char *kind, struct slice name, struct sl
 static void value_add(struct search *s, const struct place_value *value, struct slice detail, bool is_last)
 {
     const struct address_place *place = value->place;
-    const char *fate = !place_is_swept(place, store_view_format(s->v)) ? "stays" : is_last ? "emptied" : "removed";
+    const char *fate = !place->removed_since ? "stays" : is_last ? "emptied" : "removed";
     (void)add(s, place->storage == PLACE_TARGETS && !is_last ? "list" : place->kind,
               value->owner.n > 0 ? value->owner : SLICE_LITERAL("cluster"), detail, fate);
 }

@@ -159,8 +159,7 @@ static void alias_count(struct preview *p)
         store_alias_find(p->view, alias, &targets) != 0)
         return;
     preview_add(p, &removed, alias, 0, 0);
-    if (store_view_format(p->view) >= STORE_FORMAT_ALIAS_REMOVAL && !admin_arg_bool(p->request, "keep_references") &&
-        !slice_istarts(alias, SLICE_LITERAL("postmaster@")))
+    if (!admin_arg_bool(p->request, "keep_references") && !slice_istarts(alias, SLICE_LITERAL("postmaster@")))
         references_add(p, references_find_for_alias(p->view, p->principal, alias));
 }
 ADMIN_PREVIEW(alias_removal, alias_count)

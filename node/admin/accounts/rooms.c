@@ -60,11 +60,6 @@ json_t *room_field_write(struct slice stored)
                      "max_minutes", number(room.max_minutes));
 }
 
-uint32_t room_field_format(struct slice stored)
-{
-    return stored.n > 0 ? STORE_FORMAT_ROOMS : STORE_FORMAT_ATTRIBUTES;
-}
-
 static struct slice policy_get(struct store_view *v, uint64_t account)
 {
     struct slice stored;

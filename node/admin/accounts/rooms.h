@@ -15,6 +15,5 @@ void room_bookings_restore(struct admin_call *c, uint64_t account, const char *a
 /* The field "room" of mailctl apply and export (node/admin/bulk/attribute_fields.h). Pure. */
 const char *room_field_read(const json_t *given, struct buf *out);
 json_t *room_field_write(struct slice stored);
-uint32_t room_field_format(struct slice stored);
 
 #endif

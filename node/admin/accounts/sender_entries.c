@@ -34,11 +34,6 @@ json_t *sender_entry_field_write(struct slice stored)
     return json_pack("{s:s, s:o}", "action", sender_entry_action(entry), "comment", admin_text(entry.comment));
 }
 
-uint32_t sender_entry_field_format(struct slice stored)
-{
-    return sender_entry_read(stored).action == ENTRY_TRUST ? STORE_FORMAT_TRUST : STORE_FORMAT_ATTRIBUTES;
-}
-
 /* ---- block, allow, trust, remove ---- */
 
 /* ENTRY_ACTIONS: the command removes entries. */
@@ -95,11 +90,6 @@ static bool changes_make(struct edit *e)
     if (json_array_size(patterns) > ATTRIBUTE_CHANGES_MAX) {
         admin_fail(c, ERR_TOOBIG, "use mailctl apply for long lists", "at most %d senders at a time",
                    ATTRIBUTE_CHANGES_MAX);
-        return false;
-    }
-    if (entry.action == ENTRY_TRUST && store_view_format(e->view) < STORE_FORMAT_TRUST) {
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "trust entries need a finalized upgrade to data format %d", STORE_FORMAT_TRUST);
         return false;
     }
     if (entry.action != ENTRY_ACTIONS && !sender_entry_write(entry, &e->value)) {

@@ -11,7 +11,6 @@
 /* ---- sender_entries.c ---- */
 const char *sender_entry_field_read(const json_t *given, struct buf *out);
 json_t *sender_entry_field_write(struct slice stored);
-uint32_t sender_entry_field_format(struct slice stored);
 
 /* ---- list_senders.c ---- */
 const char *list_senders_field_read(const json_t *given, struct buf *out);

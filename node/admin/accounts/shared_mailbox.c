@@ -26,11 +26,6 @@ json_t *shared_mailbox_field_write(struct slice stored)
     return json_boolean(stored.n > 0);
 }
 
-uint32_t shared_mailbox_field_format(struct slice stored)
-{
-    return stored.n > 0 ? STORE_FORMAT_ACCOUNT_KINDS : STORE_FORMAT_ATTRIBUTES;
-}
-
 /* ---- checks, so that a mistake leaves nothing behind ---- */
 
 static int members_check(struct admin_call *c, struct store_view *v, struct err_detail *e)

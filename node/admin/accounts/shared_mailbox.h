@@ -16,6 +16,5 @@ const admin_command *shared_mailbox_command(struct admin_call *c, struct arena *
 /* The field "shared_mailbox" of mailctl apply and export (node/admin/bulk/attribute_fields.h). Pure. */
 const char *shared_mailbox_field_read(const json_t *given, struct buf *out);
 json_t *shared_mailbox_field_write(struct slice stored);
-uint32_t shared_mailbox_field_format(struct slice stored);
 
 #endif

@@ -195,8 +195,8 @@ void user_credentials_revoke(const struct admin_call *c, struct store_view *v, u
     snprintf(now, sizeof now, "%" PRId64, replication_trusted_ms(c->host->services->replication));
     set->notify = true;
     attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(APP_PASSWORDS_ATTRIBUTE), SLICE_LITERAL(""));
-    if (store_view_format(v) >= STORE_FORMAT_ADMISSION)
-        attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(REVOKED_ATTRIBUTE), slice_str(now));
+
+    attributes_command_add(a, set, owner_account(account), SLICE_LITERAL(REVOKED_ATTRIBUTE), slice_str(now));
     if (manages_tokens(c))
         tokens_search(c, (struct token_search){.v = v, .maker = account, .expired_too = true, .set = set, .arena = a});
     suspended_search((struct token_search){.v = v, .maker = account, .set = set, .arena = a});

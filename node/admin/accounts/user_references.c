@@ -185,11 +185,6 @@ static bool peers_are_following(struct admin_call *c, bool may_wait)
 void user_references_peers_wait(struct admin_call *c)
 {
     const int64_t deadline_ms = clock_steady_ms() + PEERS_WAIT_MS;
-    if (pair_any(c->host->services) && admin_format(c) < STORE_FORMAT_ADDRESS_CHANGE)
-        admin_note(
-            admin_result(c),
-            json_string(
-                "Until the upgrade is finalized, paired clusters keep their references to the address as they are."));
     while (peers_are_following(c, clock_steady_ms() < deadline_ms))
         if (admin_sleep(c, SWEEP_POLL_MS) != 0)
             return;

@@ -108,7 +108,7 @@ static bool code_check(struct session_flow *f)
     }
     bool enrolled = second_factor_enrolled(v, f->check.account);
     bool suffices = password_alone_suffices(f, v);
-    f->second_factor = enrolled && store_view_format(v) >= STORE_FORMAT_SECOND_FACTOR;
+    f->second_factor = enrolled;
     store_view_close(&v);
     if (!enrolled && suffices)
         return true;
@@ -273,9 +273,6 @@ void session_write_failed(struct api_request *r, int status)
 {
     if (status == ERR_DENIED || status == ERR_NOTFOUND)
         session_unauthorized(r, "denied", "log in again", "the login has ended");
-    else if (status == ERR_VERSION)
-        api_operation_failed(r, status, "web logins require a finalized upgrade",
-                             "upgrade all nodes, then run: mailctl upgrade finalize");
     else
         api_problem(r, 503, "unavailable", "try again in a moment", "cannot store the login: %s", err_text(status));
 }

@@ -11,16 +11,6 @@ enum {
     VERIFICATIONS = 0x6176, /* one thread for all */
 };
 
-/* NULL: the call has failed. */
-static struct store_view *log_open(struct admin_call *c)
-{
-    if (admin_format(c) >= STORE_FORMAT_AUDIT)
-        return admin_view(c);
-    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-               "the replicated audit log requires a finalized upgrade to data format %d", STORE_FORMAT_AUDIT);
-    return NULL;
-}
-
 static json_t *hash_json(const struct body_hash *hash)
 {
     char hex[AUDIT_HEX_SIZE];
@@ -73,7 +63,7 @@ static void audit_dump(struct admin_call *c)
         admin_fail(c, ERR_INVALID, NULL, "--after must be the number (seq) of a record");
         return;
     }
-    struct store_view *v = admin_times(c, &since_ms, &until_ms) ? log_open(c) : NULL;
+    struct store_view *v = admin_times(c, &since_ms, &until_ms) ? admin_view(c) : NULL;
     if (!v)
         return;
     struct audit_head head;
@@ -159,7 +149,7 @@ static bool anchor_check(struct admin_call *c, struct store_view *v)
 
 static void audit_verify(struct admin_call *c)
 {
-    struct store_view *v = log_open(c);
+    struct store_view *v = admin_view(c);
     if (!v || !anchor_check(c, v))
         return;
     struct verification *x = mem_zalloc(sizeof *x);

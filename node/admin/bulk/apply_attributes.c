@@ -329,21 +329,6 @@ static bool objection_show(struct field_plan *p, struct store_view *v)
     return why != NULL;
 }
 
-static uint32_t format_needed(const struct field_plan *p)
-{
-    uint32_t needed = p->field->needs && json_object_size(p->wanted) ? p->field->needs : STORE_FORMAT_ATTRIBUTES;
-    for (void *it = json_object_iter(p->wanted); p->field->format && it; it = json_object_iter_next(p->wanted, it)) {
-        uint32_t format = p->field->format(stored_slice(json_object_iter_value(it)));
-        needed = format > needed ? format : needed;
-    }
-    for (void *it = json_object_iter(p->wanted); p->field->entry_format && it;
-         it = json_object_iter_next(p->wanted, it)) {
-        uint32_t format = p->field->entry_format(json_object_iter_key(it));
-        needed = format > needed ? format : needed;
-    }
-    return needed;
-}
-
 static Merlion__Command *password_end_command(const struct apply_change *change, struct store_view *v,
                                               struct arena *arena)
 {
@@ -366,43 +351,29 @@ static bool password_end_plan(void *arg, const struct store_account *a)
     return true;
 }
 
-/* Returns whether the field is skipped until the upgrade is finalized. */
-static bool field_plan(struct field_plan *p, struct store_view *v, json_t *given)
+static void field_plan(struct field_plan *p, struct store_view *v, json_t *given)
 {
     if (!wanted_read(p, given) || objection_show(p, v))
-        return false;
+        return;
     edits_find(p, v);
     if (buf_len(&p->edits) > 0 && !p->has_values && strcmp(p->field->attribute, ATTRIBUTE_LDAP) == 0)
         store_account_each(v, slice_str(p->item->name), SLICE_LITERAL(""), password_end_plan, p);
-    uint32_t format = format_needed(p);
-    if (buf_len(&p->edits) == 0 || store_view_format(v) >= format)
-        chunks_add(p);
-    else if (p->field->advisory)
-        return true;
-    else
-        apply_wrong(p->a, p->item->line,
-                    "%s: \"%s\" needs format %u: upgrade all nodes, then run mailctl upgrade finalize", p->item->name,
-                    p->field->name, format);
-    return false;
+    chunks_add(p);
 }
 
 void apply_attributes_plan(struct apply *a, struct store_view *v)
 {
     for (const struct attribute_field *f = attribute_fields; f->name; f++) {
-        size_t skipped = 0;
         for (size_t n = 0; n <= a->items.n; n++) {
             struct apply_item *item = n < a->items.n ? a->items.at[n] : a->cluster;
             json_t *given = item ? json_object_get(item->attributes, f->name) : NULL;
             if (!given)
                 continue;
             struct field_plan p = {.a = a, .v = v, .item = item, .field = f, .wanted = json_object()};
-            skipped += field_plan(&p, v, given);
+            field_plan(&p, v, given);
             json_decref(p.wanted);
             buf_close(&p.edits);
         }
-        a->ignored += skipped;
-        if (skipped)
-            buf_printf(&a->shown, "  \"%s\" is ignored until mailctl upgrade finalize\n", f->name);
     }
 }
 

@@ -25,8 +25,6 @@ struct slice apply_domain_primary(const struct apply *a, struct store_view *v, s
 static const char *add_check(const struct apply *a, struct store_view *v, const struct apply_item *i)
 {
     struct slice primary = slice_str(i->alias_of);
-    if (store_view_format(v) < STORE_FORMAT_RENAME)
-        return "domain aliases require a newer data format: run mailctl upgrade finalize";
     if (store_domain_place(v, slice_str(i->name)) == DOMAIN_HERE)
         return "it is a domain, or an alias of another one: remove it first, or see mailctl domain rename";
     if (!apply_find(a, APPLY_DOMAIN, primary) && store_domain_place(v, primary) != DOMAIN_HERE)

@@ -90,8 +90,7 @@ static void forward_plan(struct apply *a, struct store_view *v, const struct app
     struct store_sieve s;
     struct err_detail e;
 
-    if (!address || !apply_line_format_check(a, v, line, STORE_FORMAT_SIEVE) ||
-        !apply_line_declare(a, line, WHAT, address))
+    if (!address || !apply_line_declare(a, line, WHAT, address))
         return;
     if (forward_targets_parse(&a->arena, address, json_object_get(line->object, "targets"), &wanted->targets, &e) !=
             0 ||

@@ -391,21 +391,20 @@ static unsigned targets_differ(struct planning *p, const struct apply_item *i, s
     return n;
 }
 
-static bool is_everyone(struct planning *p, const struct apply_item *i, struct slice target)
+static bool is_everyone(const struct apply_item *i, struct slice target)
 {
-    return store_view_format(p->v) >= STORE_FORMAT_EVERYONE && target_is_wildcard(target) &&
-           slice_ieq(address_domain(target), address_domain(slice_str(i->name)));
+    return target_is_wildcard(target) && slice_ieq(address_domain(target), address_domain(slice_str(i->name)));
 }
 
 static bool targets_checked(struct planning *p, const struct apply_item *i)
 {
-    if (i->target_n == 0 && (p->a->importer || store_view_format(p->v) < STORE_FORMAT_REMOVAL)) {
+    if (i->target_n == 0 && p->a->importer) {
         apply_wrong(p->a, i->line, "%s: an alias must have 1 to 1000 targets", i->name);
         return false;
     }
     for (unsigned t = 0; t < i->target_n; t++)
         if (!is_delivered(p, i->targets[t], true) && !is_elsewhere(p, i->targets[t]) &&
-            !is_everyone(p, i, slice_str(i->targets[t]))) {
+            !is_everyone(i, slice_str(i->targets[t]))) {
             apply_wrong(p->a, i->line, "%s: the target %s is not an existing user or alias", i->name, i->targets[t]);
             return false;
         }

@@ -182,7 +182,7 @@ static void script_plan(struct apply *a, struct store_view *v, const struct appl
     struct store_script is = {0};
     struct slice text = {0};
 
-    if (!apply_line_format_check(a, v, line, STORE_FORMAT_SIEVE) || !line_take(a, v, line, d))
+    if (!line_take(a, v, line, d))
         return;
     bool exists = script_owner_find(v, d->owner, &owner) == 0 && store_sieve_get(v, &owner.id, &s) == 0 &&
                   store_script_find(&s, slice_str(d->name), &is) == 0 && store_script_text(v, is.version, &text) == 0;

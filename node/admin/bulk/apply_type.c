@@ -166,15 +166,6 @@ bool apply_is_declared(const struct apply *a, const char *what, struct slice sub
     return declared;
 }
 
-bool apply_line_format_check(struct apply *a, struct store_view *v, const struct apply_line *line, uint32_t format)
-{
-    if (store_view_format(v) >= format)
-        return true;
-    apply_wrong(a, line->number, "\"%s\" needs format %u: upgrade all nodes, then run mailctl upgrade finalize",
-                line->type->key, format);
-    return false;
-}
-
 void apply_types_plan(struct apply *a, struct store_view *v)
 {
     const struct apply_line *lines = (const struct apply_line *)buf_slice(&a->lines).p;

@@ -62,8 +62,6 @@ bool apply_line_declare(struct apply *a, const struct apply_line *line, const ch
 bool apply_is_declared(const struct apply *a, const char *what, struct slice subject);
 /* Whether mail to the address will be accepted: it is remote, or leads to a user. apply_plan.c */
 bool apply_address_accepts(struct apply *a, struct store_view *v, const char *address);
-/* False, with an error: the cluster's format is below `format`. */
-bool apply_line_format_check(struct apply *a, struct store_view *v, const struct apply_line *line, uint32_t format);
 /* Takes the object. */
 void apply_line_write(struct apply *a, json_t *object);
 

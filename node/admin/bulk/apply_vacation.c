@@ -36,8 +36,7 @@ static void vacation_plan(struct apply *a, struct store_view *v, const struct ap
     struct err_detail e;
     struct buf period = {0};
 
-    if (!address || !apply_line_format_check(a, v, line, STORE_FORMAT_SIEVE) ||
-        !apply_line_declare(a, line, "the vacation reply", address))
+    if (!address || !apply_line_declare(a, line, "the vacation reply", address))
         return;
     const struct slice zone = zone_of(a, v);
     if (!admin_date_localize(line->object, "from", false, zone) ||

@@ -38,22 +38,6 @@ static const char *protocol_read(const char *given, struct buf *out)
     return "imap, pop3, jmap, dav, webmail, submission or managesieve";
 }
 
-static uint32_t protocol_format(const char *attribute)
-{
-    const struct login_protocol *p = protocol_switch_find(slice_str(attribute));
-    return p ? p->format : 0;
-}
-
-static uint32_t app_passwords_format(struct slice stored)
-{
-    struct app_passwords list;
-    unsigned protocols = 0;
-    (void)app_passwords_decode(stored, &list);
-    for (unsigned i = 0; i < list.n; i++)
-        protocols |= list.all[i].protocols;
-    return app_passwords_have_networks(&list) ? STORE_FORMAT_NETWORKS : login_protocols_format(protocols);
-}
-
 static const char *on_off_read(const json_t *given, struct buf *out)
 {
     const char *text = json_is_string(given) ? json_string_value(given) : "";
@@ -117,33 +101,30 @@ static bool provider_returns(struct slice present, struct slice)
 }
 
 const struct attribute_field attribute_fields[] = {
-    {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read, .advisory = true},
+    {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read},
     {"shared_mailbox", SCOPE_USER, SHARED_MAILBOX_ATTRIBUTE, .value_read = shared_mailbox_field_read,
-     .value_write = shared_mailbox_field_write, .format = shared_mailbox_field_format, .notify = true},
-    {"room", SCOPE_USER, ROOM_ATTRIBUTE, .value_read = room_field_read, .value_write = room_field_write,
-     .format = room_field_format},
+     .value_write = shared_mailbox_field_write, .notify = true},
+    {"room", SCOPE_USER, ROOM_ATTRIBUTE, .value_read = room_field_read, .value_write = room_field_write},
     {"protocols", SCOPE_USER | SCOPE_DOMAIN, PROTOCOL_ATTRIBUTE_PREFIX, .entry_read = protocol_read,
-     .value_read = on_off_read, .entry_format = protocol_format, .notify = true, .loosens = switch_loosens,
+     .value_read = on_off_read, .notify = true, .loosens = switch_loosens,
      .command = "user protocols or domain protocols"},
     {"networks", SCOPE_USER | SCOPE_DOMAIN, NETWORKS_ATTRIBUTE, .value_read = networks_field_read,
-     .value_write = networks_field_write, .needs = STORE_FORMAT_NETWORKS, .notify = true, .loosens = networks_loosen,
+     .value_write = networks_field_write, .notify = true, .loosens = networks_loosen,
      .command = "user networks or domain networks"},
     {"app_passwords", SCOPE_USER, APP_PASSWORDS_ATTRIBUTE, .value_read = app_passwords_field_read,
-     .value_write = app_passwords_field_write, .objection = app_passwords_field_objection,
-     .format = app_passwords_format, .notify = true, .secret = true},
+     .value_write = app_passwords_field_write, .objection = app_passwords_field_objection, .notify = true,
+     .secret = true},
     {"app_password_policy", SCOPE_ANY, APP_PASSWORD_POLICY_ATTRIBUTE, .value_read = app_password_policy_field_read,
      .notify = true, .loosens = switch_loosens, .command = "user app-password policy"},
     {"totp_required", SCOPE_CLUSTER | SCOPE_DOMAIN, SECOND_FACTOR_ATTRIBUTE, .value_read = totp_policy_field_read,
-     .value_write = admin_words, .needs = STORE_FORMAT_SECOND_FACTOR, .notify = true, .loosens = totp_policy_loosens,
-     .command = "user totp policy"},
+     .value_write = admin_words, .notify = true, .loosens = totp_policy_loosens, .command = "user totp policy"},
     {"expire", SCOPE_ANY, EXPIRY_PREFIX, .entry_read = expiry_mailbox_read, .value_read = expiry_days_read,
      .value_write = expiry_days_write, .entries_max = EXPIRY_RULES_MAX},
     {"old_server", SCOPE_DOMAIN, ATTRIBUTE_OLD_SERVER, .value_read = old_server_field_read},
     {"oidc", SCOPE_DOMAIN, ATTRIBUTE_OIDC, .value_read = oidc_field_read, .value_write = oidc_field_write,
      .notify = true, .loosens = provider_returns, .command = "oidc set"},
     {"directory", SCOPE_DOMAIN, ATTRIBUTE_LDAP, .value_read = directory_field_read,
-     .value_write = directory_field_write, .format = directory_field_format, .notify = true,
-     .loosens = provider_returns, .command = "directory set"},
+     .value_write = directory_field_write, .notify = true, .loosens = provider_returns, .command = "directory set"},
     {"quota", SCOPE_DOMAIN, DOMAIN_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"user_quota", SCOPE_DOMAIN, DOMAIN_USER_QUOTA, .value_read = hosted_size_read, .value_write = hosted_size_write},
     {"max_users", SCOPE_DOMAIN, DOMAIN_MAX_USERS, .value_read = hosted_max_users_read,
@@ -156,16 +137,13 @@ const struct attribute_field attribute_fields[] = {
     {"send_as", SCOPE_ALIAS, ATTRIBUTE_LIST_SEND_AS, .value_read = list_send_as_field_read, .value_write = admin_texts,
      .loosens = list_grows, .command = "alias permit"},
     {"sender_rules", SCOPE_ANY, SENDER_ENTRY_PREFIX, .entry_read = sender_pattern_read,
-     .value_read = sender_entry_field_read, .value_write = sender_entry_field_write,
-     .format = sender_entry_field_format},
-    {"spoofing", SCOPE_CLUSTER | SCOPE_DOMAIN, SPOOFING_ATTRIBUTE, .value_read = spoofing_field_read,
-     .needs = STORE_FORMAT_SPOOFING},
+     .value_read = sender_entry_field_read, .value_write = sender_entry_field_write},
+    {"spoofing", SCOPE_CLUSTER | SCOPE_DOMAIN, SPOOFING_ATTRIBUTE, .value_read = spoofing_field_read},
     {"spoofing_except", SCOPE_CLUSTER | SCOPE_DOMAIN, SPOOFING_EXCEPT_ATTRIBUTE,
-     .value_read = spoofing_except_field_read, .value_write = admin_words, .needs = STORE_FORMAT_SPOOFING},
-    {"impostors", SCOPE_CLUSTER | SCOPE_DOMAIN, IMPOSTORS_ATTRIBUTE, .value_read = impostors_field_read,
-     .needs = STORE_FORMAT_IMPOSTORS},
+     .value_read = spoofing_except_field_read, .value_write = admin_words},
+    {"impostors", SCOPE_CLUSTER | SCOPE_DOMAIN, IMPOSTORS_ATTRIBUTE, .value_read = impostors_field_read},
     {"impostors_except", SCOPE_CLUSTER | SCOPE_DOMAIN, IMPOSTORS_EXCEPT_ATTRIBUTE,
-     .value_read = impostors_except_field_read, .value_write = admin_words, .needs = STORE_FORMAT_IMPOSTORS},
+     .value_read = impostors_except_field_read, .value_write = admin_words},
     {"company", SCOPE_DOMAIN, BRANDING_COMPANY, .value_read = branding_company_read},
     {"logo", SCOPE_DOMAIN, BRANDING_LOGO, .value_read = branding_logo_read, .value_write = admin_base64},
     {0},

@@ -31,16 +31,11 @@ struct attribute_field {
     /* Optional, for a field that limits access: whether `wanted` allows more than `present`. Each may be empty. Such a change is
      * withheld if it brings back an earlier value, or drops an entry. */
     bool (*loosens)(struct slice present, struct slice wanted);
-    const char *command; /* with `loosens`: the mailctl command that sets the field */
-    /* Optional: the data format that a value needs. */
-    uint32_t (*format)(struct slice stored);
-    uint32_t (*entry_format)(const char *attribute); /* likewise for an entry, by its full name */
-    uint16_t needs;                                  /* likewise for every value */
-    uint16_t entries_max;                            /* of one owner; 0: only the store's limit */
-    bool notify;                                     /* AttributesSet.notify */
-    bool before_users;                               /* apply_change.before_users */
-    bool secret;   /* exported only with --hashes, and its value is in no plan or audit record */
-    bool advisory; /* before the format with attributes, apply skips it instead of refusing the file */
+    const char *command;  /* with `loosens`: the mailctl command that sets the field */
+    uint16_t entries_max; /* of one owner; 0: only the store's limit */
+    bool notify;          /* AttributesSet.notify */
+    bool before_users;    /* apply_change.before_users */
+    bool secret;          /* exported only with --hashes, and its value is in no plan or audit record */
 };
 #define ATTRIBUTE_LISTED "1"
 

@@ -129,8 +129,7 @@ static void role_plan(struct apply *a, struct store_view *v, const struct apply_
     struct grant present;
     const char *role = json_get_string(line->object, "role");
     const char *address = apply_line_user(a, v, line, line->name);
-    if (!address || !apply_line_format_check(a, v, line, STORE_FORMAT_ATTRIBUTES) ||
-        !apply_line_declare(a, line, WHAT, address))
+    if (!address || !apply_line_declare(a, line, WHAT, address))
         return;
     bool exists = store_account_find(v, slice_str(address), &account) == 0 &&
                   grant_decode(v, role_stored(v, account.id), &present);

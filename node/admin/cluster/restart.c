@@ -229,9 +229,8 @@ ADMIN_OPERATION(cluster_restart, 58, restart_start,
     .summary = "Restart or upgrade all nodes, one at a time",
     .about = "Every node first checks its `maild.conf` with the installed maild. Then one node at a time restarts into "
              "that program, each when `mailctl node ok-to-stop` agrees, and the leader last. The run stops at the first "
-             "node that fails its check or does not return ready. It is refused unless all voters and standbys answer and "
-             "run 0.7.0 or later. Spares are left out. With voters in two zones, mail is deferred while a zone's only "
-             "voter restarts.\n\n"
+             "node that fails its check or does not return ready. It is refused unless all voters and standbys answer. "
+             "Spares are left out. With voters in two zones, mail is deferred while a zone's only voter restarts.\n\n"
              "The nodes do this by themselves, so it continues if mailctl is interrupted; the HTTP API answers at once. "
              "mailctl waits, and reports the longest pause that the probe saw. It exits with 0 if all nodes have "
              "restarted, and with 1 if the run has failed or was canceled.",

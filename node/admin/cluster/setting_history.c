@@ -50,8 +50,6 @@ ADMIN_COROUTINE(settings_history)
 {
     if (!setting_named(c) || !admin_sync(c))
         return;
-    if (admin_format(c) < STORE_FORMAT_PREVIOUS_VALUES)
-        admin_note(admin_result(c), json_string("Previous values are recorded after mailctl upgrade finalize."));
     json_t *rows = admin_scan(c, changes_scan);
     if (!rows) {
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "cannot read the audit log");

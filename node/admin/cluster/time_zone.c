@@ -5,13 +5,11 @@
 #include "node/core/settings/settings.h"
 #include "protocol/admin/date.h"
 
-enum { FORMAT_TIME_ZONE = 4 };
-
-int time_zone_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int time_zone_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     char tz[TIME_ZONE_MAX];
     if (time_zone_find(value, tz))
-        return setting_format_check(v, name, FORMAT_TIME_ZONE, e);
+        return 0;
     return err_set(
         e, ERR_INVALID,
         "%s: expected UTC, an offset such as +08:00, or a name such as Asia/Singapore from the package tzdata", name);

@@ -78,15 +78,14 @@ char *leaver_record_text(struct store_view *v, uint64_t account, const json_t *r
 
 /* ---- other users ---- */
 
-/* The latest of the times with and without a detail. -1: the address is remote, or removals leave their references. */
+/* The latest of the times with and without a detail. -1: the address is remote. */
 static int64_t released_s(struct store_view *v, const json_t *user)
 {
     char lower[ADMIN_ADDRESS_MAX];
     struct arena arena = {0};
     struct slice address = admin_lower(json_get_text(user, "address"), lower);
     size_t at = slice_find(address, '@');
-    if (store_view_format(v) < STORE_FORMAT_ALIAS_REMOVAL ||
-        store_domain_place(v, slice_from(address, at + 1)) != DOMAIN_HERE)
+    if (store_domain_place(v, slice_from(address, at + 1)) != DOMAIN_HERE)
         return -1;
     uint8_t base[SUBADDRESS_MAX];
     const size_t owner_n = store_address_owner(v, address, base).n;
@@ -250,7 +249,7 @@ static void handover_note(struct store_view *v, uint64_t account, const char *ad
     struct store_account colleague;
     struct dav_collection calendar;
     admin_note(answer, json_sprintf("The mail was handed to %s.", address));
-    if (store_view_format(v) < STORE_FORMAT_DAV || store_account_find(v, slice_str(address), &colleague) ||
+    if (store_account_find(v, slice_str(address), &colleague) ||
         store_dav_collection_get(v, account, DAV_ID_CALENDAR, &calendar))
         return;
     if (grant_level(v, &calendar, colleague.id) >= DAV_LEVEL_READ)

@@ -21,11 +21,6 @@ void rename_begin(struct admin_call *c, admin_handler *then)
     admin_synced(c, then);
 }
 
-bool rename_allowed(struct admin_call *c, const char *new_name)
-{
-    return !new_name || text_check_argument(c, new_name);
-}
-
 struct scan {
     struct compute_job job;
     struct admin_call *call;

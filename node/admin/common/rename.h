@@ -4,10 +4,8 @@
 
 #include "node/admin/admin.h"
 
-/* Brings the arguments into stored form, waits for a read barrier and checks the format; then `then`, or the call fails. */
+/* Brings the arguments into stored form and waits for a read barrier; then `then`, or the call fails. */
 void rename_begin(struct admin_call *c, admin_handler *then);
-/* For `then`: is the format active, and is that argument (NULL: none) acceptable as a new name? False: the call has failed. */
-bool rename_allowed(struct admin_call *c, const char *new_name);
 
 /* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is stopping.
  * Unlike admin_scan, it does not wait behind exports and other bulk work. */

@@ -85,14 +85,6 @@ const char *directory_field_read(const json_t *given, struct buf *out)
     return expected.text;
 }
 
-uint32_t directory_field_format(struct slice stored)
-{
-    struct ldap_config config;
-    uint32_t format = ldap_config_parse(stored, &config, NULL) ? STORE_FORMAT_ATTRIBUTES : ldap_config_format(&config);
-    ldap_config_close(&config);
-    return format;
-}
-
 json_t *directory_field_write(struct slice stored)
 {
     json_t *object = json_loadb((const char *)stored.p, stored.n, 0, NULL);

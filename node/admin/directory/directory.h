@@ -5,9 +5,8 @@
 #include "node/admin/admin.h"
 #include "node/identity/directory/credential.h"
 
-/* attribute_field.value_read, format and value_write. Any thread; an error is valid until the thread's next call. */
+/* attribute_field.value_read and value_write. Any thread; an error is valid until the thread's next call. */
 const char *directory_field_read(const json_t *given, struct buf *out);
-uint32_t directory_field_format(struct slice stored);
 json_t *directory_field_write(struct slice stored);
 
 /* The command that replaces a directory user's local password, which would otherwise apply again without the directory. */

@@ -3,6 +3,7 @@
 #include "node/identity/access/access_walk.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/rename.h"
+#include "node/admin/common/text_check.h"
 #include "node/admin/domains/dkim.h"
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
@@ -47,7 +48,7 @@ static void added(struct admin_call *c)
 static void add_now(struct admin_call *c)
 {
     COMMAND(DomainAliasAdd, domain_alias_add, DOMAIN_ALIAS_ADD);
-    if (!rename_allowed(c, "name"))
+    if (!text_check_argument(c, "name"))
         return;
     op.name = arg(c, "name");
     op.domain = arg(c, "domain");
@@ -143,7 +144,7 @@ static void identity_warn(struct admin_call *c, json_t *data)
 static void remove_now(struct admin_call *c)
 {
     COMMAND(DomainAliasRemove, domain_alias_remove, DOMAIN_ALIAS_REMOVE);
-    if (!rename_allowed(c, NULL) || !domain_removal_allowed(c, arg(c, "name")))
+    if (!domain_removal_allowed(c, arg(c, "name")))
         return;
     op.name = arg(c, "name");
     if (rename_has_identity_service(c, op.name))

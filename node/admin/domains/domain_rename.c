@@ -3,6 +3,7 @@
 #include "node/admin/common/commands.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/rename.h"
+#include "node/admin/common/text_check.h"
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
 #include "node/admin/roles/roles.h"
@@ -45,14 +46,11 @@ static void report(struct admin_call *c, json_t *remaining)
     json_object_update_new(c->answer, json_pack("{s:s, s:b}", "new", new, "alias", alias));
     admin_note(c->answer, alias ? json_sprintf("%s is now an alias of %s.", old, new)
                                 : json_sprintf("Mail for %s is no longer accepted.", old));
-    if (!alias && remaining && admin_format(c) >= STORE_FORMAT_ALIAS_REMOVAL)
+    if (!alias && remaining) {
         admin_note(c->answer,
                    json_sprintf("Any allow entries, spoofing exceptions and relay senders for %s were removed.", old));
-    if (!alias && remaining && admin_format(c) >= STORE_FORMAT_RELAY_RENAME)
         admin_note(c->answer, json_sprintf("Relay clients may use the same sender addresses in %s instead.", new));
-    if (pair_any(c->host->services) && admin_format(c) < STORE_FORMAT_DOMAIN_CHANGE)
-        admin_note(c->answer,
-                   json_sprintf("Until the upgrade is finalized, paired clusters keep their references to %s.", old));
+    }
     admin_note(c->answer, json_sprintf("Publish the records that mailctl domain dns %s prints.", new));
     if (!alias && rename_has_identity_service(c, new))
         rename_identity_note(c->answer, old);
@@ -153,7 +151,7 @@ static bool is_repeated(const struct admin_call *c, struct store_view *v)
 static void rename_now(struct admin_call *c)
 {
     struct buf keys = {0};
-    struct store_view *v = rename_allowed(c, "new") ? admin_view(c) : NULL;
+    struct store_view *v = text_check_argument(c, "new") ? admin_view(c) : NULL;
     if (!v)
         return;
     bool repeated = is_repeated(c, v);

@@ -177,8 +177,6 @@ static void confirmation_run(struct frame *job, void *c)
         admin_done(c);
     else if (!survey.is_agreed)
         admin_fail(c, ERR_BUSY, "try again shortly", "a paired cluster that answers has not yet agreed on all domains");
-    else if (admin_format(c) < STORE_FORMAT_OWNERSHIP)
-        admin_fail(c, ERR_VERSION, "run mailctl upgrade finalize first", "the backup has an older data format");
     else
         change_propose(c, &(struct ownership_change){.action = OWNERSHIP_CONFIRM, .version = survey.unconfirmed});
 }

@@ -76,8 +76,7 @@ Merlion__Command *lifecycle_credentials_secure(struct lifecycle *l)
         return NULL;
     Merlion__Command *command = lifecycle_attributes(l);
     user_credentials_revoke(l->call, l->view, l->account.id, &l->arena, command->attributes_set);
-    if (account_password_kind(l->view, &l->account) == CREDENTIAL_DIRECTORY_PASSWORD &&
-        store_view_format(l->view) >= STORE_FORMAT_ADMISSION)
+    if (account_password_kind(l->view, &l->account) == CREDENTIAL_DIRECTORY_PASSWORD)
         password_history_end(l->view, &l->arena, command->attributes_set, l->account.id);
     lifecycle_unset(l, command, WEB_LOGINS_ATTRIBUTE);
     lifecycle_unset(l, command, LINK_ATTRIBUTE);

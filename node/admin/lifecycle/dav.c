@@ -85,8 +85,8 @@ static Merlion__Command *handover_plan(struct lifecycle *l, enum handover_step s
 {
     Merlion__Command *command = dav_command_new(&l->arena, 0);
     struct handover h = {l, step, colleague, earlier, command->dav_write};
-    if (store_view_format(l->view) >= STORE_FORMAT_DAV)
-        store_dav_collection_each(l->view, l->account.id, collection_hand, &h);
+
+    store_dav_collection_each(l->view, l->account.id, collection_hand, &h);
     return h.write->n_changes ? command : NULL;
 }
 

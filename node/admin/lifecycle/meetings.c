@@ -20,8 +20,6 @@ int meetings_order_take(struct admin_call *c, struct lifecycle *l, struct err_de
     bool hands = admin_arg_given(&c->request, "hand_meetings_to");
     if (hands == admin_arg_bool(&c->request, "cancel_meetings"))
         return hands ? err_set(e, ERR_INVALID, "specify --hand-meetings-to or --cancel-meetings, not both") : 0;
-    if (store_view_format(l->view) < STORE_FORMAT_LEAVER_MEETINGS)
-        return err_set(e, ERR_INVALID, "meetings can be handed over or canceled only after: mailctl upgrade finalize");
     bool exists = hands && store_account_find(l->view, admin_lower(arg(c, "hand_meetings_to"), address), &a) == 0;
     json_object_set_new(json_object_get(l->record, "todo"), "meetings",
                         exists ? leaver_user_make(l->view, a.address) : json_object());

@@ -47,7 +47,7 @@ Merlion__Command *secure_findings_save(struct lifecycle *l)
     const json_t *removed = json_object_get(report, "removed");
     const json_t *targets = json_object_get(report, "identity_targets");
     size_t count = 1 + json_array_size(removed) + json_array_size(targets); /* only these grow during a run */
-    if (count == l->findings_saved || store_view_format(l->view) < STORE_FORMAT_SECURED)
+    if (count == l->findings_saved)
         return NULL;
     l->findings_saved = count;
 

@@ -58,8 +58,6 @@ static bool stored_see(void *arg, struct slice name, struct slice value)
 
 void secured_items_begin(struct lifecycle *l)
 {
-    if (store_view_format(l->view) < STORE_FORMAT_SECURED_ITEMS)
-        return;
     l->known_items = admin_own(l->call, json_object());
     l->unsaved_items = admin_own(l->call, json_object());
     l->item_bytes = admin_own(l->call, json_object());

@@ -7,8 +7,6 @@
 
 #include "node/admin/lifecycle/parts.h"
 
-enum { STORE_FORMAT_SECURED_ITEMS = 6 };
-
 #define SECURED_ITEM_ATTRIBUTE "secured.item/" /* and the item's id */
 
 /* Before the first item. Removes those of incidents long ago. */

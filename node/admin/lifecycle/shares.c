@@ -38,7 +38,7 @@ static bool acl_see(void *arg, const struct store_mailbox *m)
     if (!m->id || !rights)
         return true;
     s->name_bytes += m->name.n;
-    bool is_named = s->name_bytes <= NAME_BYTES_MAX && store_view_format(s->leaver->view) >= STORE_FORMAT_HIDDEN;
+    bool is_named = s->name_bytes <= NAME_BYTES_MAX;
     json_array_append_new(
         s->acl, json_pack("[I, I, o*]", (json_int_t)m->id, (json_int_t)rights, is_named ? admin_text(m->name) : NULL));
     return true;

@@ -42,8 +42,6 @@ static void report(struct admin_call *c, json_t *found)
     json_t *result = admin_result(c);
     json_object_update_missing_new(result, json_pack("{s:[], s:o}", "notes", "references",
                                                      json_is_array(found) ? json_incref(found) : json_array()));
-    if (admin_format(c) < STORE_FORMAT_REMOVAL)
-        admin_orphans_find(c, result);
     user_orphaned_tokens_report(c, result);
     for (size_t i = 0, n = 0; i < json_array_size(found) && n < NOTES_MAX; i++) {
         json_t *note = note_of(json_array_get(found, i));

@@ -9,6 +9,7 @@
 #include "node/admin/common/mentions.h"
 #include "node/identity/references/referrers.h"
 #include "node/admin/common/rename.h"
+#include "node/admin/common/text_check.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/admin/logins/networks.h"
 #include "node/admin/logins/session.h"
@@ -251,12 +252,11 @@ static char **names_of(struct arena *a, const json_t *referrers, const char *kin
     return names;
 }
 
-static bool rename_commit(struct admin_call *c, const json_t *referrers, bool no_alias)
+static bool rename_commit(struct admin_call *c, const json_t *referrers)
 {
     COMMAND(UserRename, user_rename, USER_RENAME);
     op.from = arg(c, "old");
     op.to = arg(c, "new");
-    op.no_alias = no_alias;
     op.aliases = names_of(admin_arena(c), referrers, "alias", &op.n_aliases);
     op.catch_alls = names_of(admin_arena(c), referrers, "catch-all", &op.n_catch_alls);
     return admin_commit(c, &command, "old", "see: mailctl user list, mailctl alias list, mailctl domain list");
@@ -310,15 +310,12 @@ ADMIN_COROUTINE(user_rename)
 {
     struct old_login login = {0};
     rename_begin(c, admin_wake);
-    if (!admin_wait(c) || !rename_allowed(c, "new") || !keep_login_check(c, &login.until_ms))
+    if (!admin_wait(c) || !text_check_argument(c, "new") || !keep_login_check(c, &login.until_ms))
         return;
-    bool no_alias = admin_arg_bool(&c->request, "no_alias");
-    bool sweeps = no_alias;
     const json_t *referrers = admin_scan(c, referrers_of_old);
-    if (!rename_prepare(c, &login) || !rename_commit(c, referrers, no_alias && !sweeps) ||
-        (login.until_ms && !login_keep(c, &login)))
+    if (!rename_prepare(c, &login) || !rename_commit(c, referrers) || (login.until_ms && !login_keep(c, &login)))
         return;
-    if (sweeps) {
+    if (admin_arg_bool(&c->request, "no_alias")) {
         old_address_free(c, referrers);
         return;
     }

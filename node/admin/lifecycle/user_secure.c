@@ -53,16 +53,10 @@ static void revocation_todos_add(json_t *report, struct store_view *v, const str
                  "user credentials revoke");
     }
     token_reviews_add(report);
-    if (!account_has_provider(v, a))
-        return;
-    todo_add(report, "end-provider-sessions",
-             "End the user's sessions and refresh tokens at the OpenID provider: they can still get new tokens.", NULL);
-    if (store_view_format(v) < STORE_FORMAT_ADMISSION) {
-        json_object_set_new(report, "oauth_tokens", json_false());
-        admin_incomplete(report, json_string("The user's OAuth tokens still work."));
-        todo_add(report, "finalize-upgrade",
-                 "OAuth tokens were not revoked. Finalize the cluster's upgrade, and repeat this action.", NULL);
-    }
+    if (account_has_provider(v, a))
+        todo_add(report, "end-provider-sessions",
+                 "End the user's sessions and refresh tokens at the OpenID provider: they can still get new tokens.",
+                 NULL);
 }
 
 struct share_search {
@@ -184,8 +178,7 @@ static bool credentials_revoke(struct admin_call *c, struct lifecycle *l)
     do {
         Merlion__Command *command = lifecycle_attributes(l);
         user_credentials_revoke(c, l->view, l->account.id, &l->arena, command->attributes_set);
-        if (leaver_state_is(l->record, LEAVER_LEFT) && !lifecycle_may_be_secured(l) &&
-            store_view_format(l->view) >= STORE_FORMAT_SECURED) {
+        if (leaver_state_is(l->record, LEAVER_LEFT) && !lifecycle_may_be_secured(l)) {
             json_object_set_new(l->record, "revoked_ms",
                                 json_integer(replication_trusted_ms(c->host->services->replication)));
             lifecycle_record_write(l, command);
@@ -246,8 +239,6 @@ static bool parts_secure(struct admin_call *c, struct lifecycle *l)
 static bool mark_set(struct admin_call *c, struct lifecycle *l)
 {
     char now[24];
-    if (store_view_format(l->view) < STORE_FORMAT_SECURED)
-        return true;
     struct store_script script;
     int64_t ms = replication_trusted_ms(c->host->services->replication);
     for (struct slice rest = lifecycle_sieve(l).scripts; store_script_next(&rest, &script);)

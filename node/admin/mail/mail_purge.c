@@ -425,11 +425,7 @@ static void events_report(const struct purge *p, json_t *data)
         admin_note(data, json_sprintf("Matching messages that are already deleted: %llu. %s", deleted,
                                       p->id ? "They stay retained, but only an undo of the purge lets them be restored."
                                             : "They stay retained."));
-    if (invitations && !p->with_events && mail_query_names_content(&p->scan.query))
-        admin_incomplete(data, json_sprintf("Invitations and other calendar mail: %llu. Their events stay in the "
-                                            "calendars, because the upgrade is not finalized.",
-                                            invitations));
-    else if (invitations > p->invitations.unreadable)
+    if (invitations > p->invitations.unreadable)
         admin_note(data, json_sprintf("Invitations and other calendar mail: %llu. Their events %s.",
                                       invitations - p->invitations.unreadable,
                                       p->with_events ? "are removed from the calendars, without an answer to the sender"
@@ -633,8 +629,7 @@ static void reach_set(struct purge *p, struct store_view *v)
         p->scan.range.last_index = p->first_index - 1; /* no mark tells its own deletions */
     p->scan.matches_waiting = p->kind == PURGE_MATCHING;
     p->scan.source = p->kind == PURGE_UNDO ? MAIL_RESTORABLE : is_by_content ? MAIL_ALSO_DELETED : MAIL_IN_MAILBOXES;
-    p->with_events = store_view_format(v) >= STORE_FORMAT_WITHDRAWAL &&
-                     (is_by_content || admin_arg_given(&p->call->request, "purge"));
+    p->with_events = is_by_content || admin_arg_given(&p->call->request, "purge");
     p->invitations =
         (struct invitations){.services = p->scan.services, .is_undo = p->kind == PURGE_UNDO, .is_purge = p->id != 0};
 }

@@ -6,7 +6,7 @@
 #include "protocol/admin/uidl.h"
 #include "protocol/oauth/oauth.h"
 
-enum { PASSWORD_BYTES_MAX = 1000, GROUPWARE_SERVERS_MAX = 4, STORE_FORMAT_JOB_UIDL = 7, UIDL_FORMAT_MAX = 100 };
+enum { PASSWORD_BYTES_MAX = 1000, GROUPWARE_SERVERS_MAX = 4, UIDL_FORMAT_MAX = 100 };
 
 static const char *const options[] = {"from", "login", "exclude", "rename", "uidl", "insecure"};
 
@@ -116,12 +116,6 @@ bool migration_source_take(struct admin_call *c, json_t *job)
         return true;
     if (source_check(r, &why)) {
         admin_fail(c, ERR_INVALID, "see: mailctl migration start --help", "%s", why.text);
-        return false;
-    }
-    /* A leader of an earlier release would copy the mail with other UIDLs. */
-    if (admin_arg_given(r, "uidl") && store_format(c->host->services->store) < STORE_FORMAT_JOB_UIDL) {
-        admin_fail(c, ERR_VERSION, "run: mailctl upgrade finalize", "--uidl needs data format %d",
-                   STORE_FORMAT_JOB_UIDL);
         return false;
     }
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {

@@ -17,7 +17,7 @@
 #include "node/transport/domain/access.h"
 #include "node/transport/domain/tlsa.h"
 
-enum { FORMAT_CHECKLIST = 6, VOTERS_MIN = 3, DOMAINS_DEFAULT = 20, DNS_MS = 120000, ASK_MS = 2000, BACKUP_HOURS = 36 };
+enum { VOTERS_MIN = 3, DOMAINS_DEFAULT = 20, DNS_MS = 120000, ASK_MS = 2000, BACKUP_HOURS = 36 };
 
 /* An item's check returns its row, or NULL if its text is not UTF-8. It may wait, which closes the view `v`. */
 typedef json_t *item_check(struct admin_call *c, struct store_view *v, const json_t *status);
@@ -340,19 +340,18 @@ static unsigned items_parse(struct slice words)
     return set;
 }
 
-int checklist_skip_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int checklist_skip_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     if (items_parse(value) >> ITEM_N)
         return err_set(e, ERR_INVALID, "%s: expected nodes, certificates, dns, filter, alerts or backup", name);
-    return setting_format_check(v, name, FORMAT_CHECKLIST, e);
+    return 0;
 }
 
 /* A drill disturbs users, so it is only suggested, and is no item. */
 static void drill_suggest(struct admin_call *c, const json_t *status, json_t *result)
 {
     struct store_view *v = admin_view_if_possible(c);
-    if (!v || store_view_format(v) < STORE_FORMAT_DRILL ||
-        json_array_size(json_object_get(status, "members")) < VOTERS_MIN)
+    if (!v || json_array_size(json_object_get(status, "members")) < VOTERS_MIN)
         return;
     const json_t *latest = admin_own(c, drill_record_read(v, NULL, NULL));
     if (!field_is(latest, "state", "passed") && !drill_is_running(latest))

@@ -43,13 +43,7 @@ static bool pairing_prepare(struct admin_call *c, struct pair_peer *peer_r)
         return false;
     }
     snprintf(peer_r->name, sizeof peer_r->name, "%s", name);
-    if (!admin_sync(c))
-        return false;
-    if (admin_format(c) >= STORE_FORMAT_OWNERSHIP)
-        return true;
-    admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize", "pairing needs format %d",
-               STORE_FORMAT_OWNERSHIP);
-    return false;
+    return admin_sync(c);
 }
 
 /* Replaces an invitation of the same name, and removes the expired ones. False: there are too many. */
@@ -180,7 +174,7 @@ ADMIN_COROUTINE(pair_list)
                           admin_text(records[i].addresses));
         json_array_append_new(rows, s.row);
         unfollowed_note(c, address_changes_pending(v, admin_arena(c), s.peer.cluster), s.peer.name,
-                        "It does so once it is reachable, and its upgrade is finalized");
+                        "It does so once it is reachable");
         pair_job_start(c->host->services, describe_run, &s);
     }
     while (s.open_n > 0)

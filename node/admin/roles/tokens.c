@@ -81,7 +81,7 @@ static bool slot_check(struct admin_call *c, struct slice key, uint64_t *maker_r
         admin_fail(c, ERR_DENIED, NULL, "your token has been revoked");
         return false;
     }
-    *maker_r = store_view_format(v) >= STORE_FORMAT_ADMISSION ? principal_maker(v, &c->principal) : 0;
+    *maker_r = principal_maker(v, &c->principal);
     text_fold(key, &s.wanted);
     store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count, &s);
     buf_close(&s.wanted);
@@ -158,7 +158,7 @@ static void token_set(struct admin_call *c)
         admin_fail(c, ERR_CONFLICT, "remove it, and make a new one with: mailctl token add NAME --program",
                    "the token has ended with its owner's role or account");
     } else {
-        t.maker = store_view_format(v) >= STORE_FORMAT_ADMISSION ? token_maker(v, &t) : 0;
+        t.maker = token_maker(v, &t);
         program_mark(&t, by);
         token_record_encode(&t, &record);
         change_propose(c, key, stored, buf_slice(&record));
@@ -233,7 +233,7 @@ static void token_remove(struct admin_call *c)
         buf_append_slice(&before, stored);
     struct copy_search copy = {.view = v, .token = buf_slice(&before)};
     store_view_show_copies(v);
-    if (copy.token.n > 0 && store_view_format(v) >= STORE_FORMAT_OWNERSHIP)
+    if (copy.token.n > 0)
         store_ownership_each(v, SLICE_LITERAL(""), copy_visit, &copy);
     if (copy.domain[0]) /* removing the copy would leave the token valid */
         admin_fail(c, ERR_CONFLICT, "see: mailctl domain owner DOMAIN; mailctl domain purge deletes the copy here",

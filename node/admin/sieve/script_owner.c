@@ -75,11 +75,9 @@ struct store_view *script_owner_view(struct admin_call *c, const char *argument,
     *owner_r = (struct named_owner){0};
     if (!v)
         return NULL;
-    if (store_view_format(v) < STORE_FORMAT_SIEVE)
-        admin_fail(c, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize", SCRIPT_FORMAT_NEEDED);
-    else if (!name || ((!users_only || strchr(name, '@')) && script_owner_find(v, name, owner_r) == 0))
+    if (!name || ((!users_only || strchr(name, '@')) && script_owner_find(v, name, owner_r) == 0))
         return v;
-    else if (owner_r->id.kind == SCRIPT_OWNER_DOMAIN)
+    if (owner_r->id.kind == SCRIPT_OWNER_DOMAIN)
         admin_fail(c, ERR_NOTFOUND,
                    "the owner is a user's address, a domain (mailctl domain list), or the word cluster",
                    "no such domain: %s", name);

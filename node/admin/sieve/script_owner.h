@@ -8,7 +8,6 @@
 #include "store/sieve.h"
 
 #define SCRIPT_OWNER_CLUSTER_NAME "cluster"
-#define SCRIPT_FORMAT_NEEDED "Sieve needs a newer data format than the cluster uses"
 
 extern const char *const script_role_names[SCRIPT_AFTER + 1];
 

@@ -74,16 +74,6 @@ void storage_command_start(struct admin_call *call, storage_work *work, json_t *
     uv_timer_start(&r->timer, run_tick, TICK_MS, TICK_MS);
 }
 
-void storage_operation_start(struct admin_call *call, storage_work *work)
-{
-    if (admin_format(call) < STORE_FORMAT_TIERING)
-        admin_fail(call, ERR_VERSION, "upgrade all nodes, then run: mailctl upgrade finalize",
-                   "%s: object storage requires a finalized upgrade to data format %d", call->request.verb->name,
-                   STORE_FORMAT_TIERING);
-    else
-        storage_command_start(call, work, json_object());
-}
-
 void storage_command_note(struct storage_command *c, const char *format, ...)
 {
     va_list args;

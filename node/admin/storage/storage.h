@@ -27,14 +27,12 @@ struct storage_command {
 
 /* Main loop. Runs `work`, and ends the call. Takes the reference to `answer`, an object. */
 void storage_command_start(struct admin_call *call, storage_work *work, json_t *answer);
-/* The same with an empty answer, if the cluster's data format has object storage. */
-void storage_operation_start(struct admin_call *call, storage_work *work);
 /* Defines the handler `name`, which runs `work` after a read barrier. `barrier` is admin_synced, or admin_synced_if_possible for
  * what an operator needs most after quorum loss. */
 #define STORAGE_HANDLER(name, barrier, work)                                                                           \
     static void name##_synced(struct admin_call *call)                                                                 \
     {                                                                                                                  \
-        storage_operation_start(call, work);                                                                           \
+        storage_command_start(call, work, json_object());                                                              \
     }                                                                                                                  \
     static void name(struct admin_call *call)                                                                          \
     {                                                                                                                  \

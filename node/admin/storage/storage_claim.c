@@ -52,9 +52,8 @@ static int refusal_explain(struct storage_command *c, int rc, const struct cold_
                        storage_time_text(claim->life_ms, noticed),
                        storage_time_text(claim->life_ms + COLD_QUIET_MS, retry));
     }
-    c->hint = rc == ERR_VERSION ? "upgrade all nodes, then run: mailctl upgrade finalize"
-                                : "a claim must list, read and write the bucket: see mailctl storage test and mailctl "
-                                  "storage status, and try again";
+    c->hint = "a claim must list, read and write the bucket: see mailctl storage test and mailctl "
+              "storage status, and try again";
     /* It is the bucket that denies, not this cluster. */
     return rc == ERR_DENIED || rc == ERR_PROTOCOL || rc == ERR_CORRUPT ? ERR_UNAVAILABLE : rc;
 }

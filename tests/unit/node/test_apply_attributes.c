@@ -16,16 +16,16 @@ static const char *text_read(const json_t *given, struct buf *out)
 }
 
 const struct attribute_field attribute_fields[] = {
-    {"note", SCOPE_USER | SCOPE_ALIAS, "note", .value_read = text_read, .advisory = true},
+    {"note", SCOPE_USER | SCOPE_ALIAS, "note", .value_read = text_read},
     {"list", SCOPE_CLUSTER, "note.list.", .entry_read = word_read, .entries_max = 1200},
     {"map", SCOPE_DOMAIN | SCOPE_USER, "note.map.", .entry_read = word_read, .value_read = text_read},
     {0},
 };
 
-static void open_format(struct fx *f, uint32_t format)
+static void fixture_open(struct fx *f)
 {
     fx_open(f);
-    fx_format(f, format);
+    fx_format(f, store_format_newest);
     assert_int_equal(fx_domain(f, "a.org", ""), 0);
     assert_int_equal(fx_user(f, "ann@a.org", 0), 1);
     assert_int_equal(fx_alias(f, "info@a.org", "ann@a.org", NULL), 0);
@@ -75,7 +75,7 @@ static void fields_round_trip(void **state)
     struct store_view *v;
     struct apply *export = apply_new("export");
     (void)state;
-    open_format(&f, STORE_FORMAT_ATTRIBUTES);
+    fixture_open(&f);
     assert_int_equal(apply_text(&f, file, "~ cluster: list +y +x\n~ domain a.org: map +k=v\n", ""), 5);
     assert_int_equal(apply_text(&f, file, "", ""), 0);
     assert_int_equal(store_view_open(f.s, &v), 0);
@@ -111,7 +111,7 @@ static void long_lists_take_several_commands(void **state)
 {
     struct fx f;
     (void)state;
-    open_format(&f, STORE_FORMAT_ATTRIBUTES);
+    fixture_open(&f);
     assert_int_equal(list_apply(&f, 1201, "", "expected at most 1200 entries"), 0);
     assert_int_equal(list_apply(&f, 1200, "+e4 and 495 more", ""), 3);
     assert_int_equal(list_apply(&f, 1200, "", ""), 0);
@@ -133,19 +133,9 @@ static void bad_fields_are_refused(void **state)
         {"{'cluster': true}\n{'cluster': true}", "file:2: the cluster is already declared on line 1"}};
     struct fx f;
     (void)state;
-    open_format(&f, STORE_FORMAT_ATTRIBUTES);
+    fixture_open(&f);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         assert_int_equal(apply_text(&f, cases[i][0], "", cases[i][1]), 0);
-    fx_close(&f);
-}
-
-static void older_formats_skip_or_refuse(void **state)
-{
-    struct fx f;
-    (void)state;
-    open_format(&f, STORE_FORMAT_ATTRIBUTES - 1);
-    assert_int_equal(apply_text(&f, "{'user': 'ann@a.org', 'note': 'n'}", "\"note\" is ignored until", ""), 0);
-    assert_int_equal(apply_text(&f, "{'user': 'ann@a.org', 'map': {'a': 'b'}}", "", "mailctl upgrade finalize"), 0);
     fx_close(&f);
 }
 
@@ -155,7 +145,6 @@ int main(void)
         cmocka_unit_test(fields_round_trip),
         cmocka_unit_test(long_lists_take_several_commands),
         cmocka_unit_test(bad_fields_are_refused),
-        cmocka_unit_test(older_formats_skip_or_refuse),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,54 +29,20 @@ static void test_defaults_are_valid(void **state)
     fx_close(&f);
 }
 
-static void test_filter_expected_needs_format_4(void **state)
-{
-    const struct setting *known = &settings[SETTING_FILTER_EXPECTED];
-    (void)state;
-    for (uint32_t format = 3; format <= 4; format++) {
-        struct fx f;
-        struct err_detail e = {{0}};
-        fx_open(&f);
-        fx_format(&f, format);
-        struct store_view *v = view_open(&f);
-        assert_int_equal(known->check(v, known->name, SLICE_LITERAL("no"), &e), format < 4 ? ERR_INVALID : 0);
-        store_view_close(&v);
-        fx_close(&f);
-    }
-}
-
-static void test_time_zone_needs_format_4(void **state)
-{
-    const struct setting *known = &settings[SETTING_TIME_ZONE];
-    (void)state;
-    for (uint32_t format = 3; format <= 4; format++) {
-        struct fx f;
-        struct err_detail e = {{0}};
-        fx_open(&f);
-        fx_format(&f, format);
-        struct store_view *v = view_open(&f);
-        assert_int_equal(known->check(v, known->name, SLICE_LITERAL("+08:00"), &e), format < 4 ? ERR_INVALID : 0);
-        store_view_close(&v);
-        fx_close(&f);
-    }
-}
-
-static void test_helpdesk_bound_needs_a_unit_and_format_4(void **state)
+static void test_helpdesk_bound_needs_a_unit(void **state)
 {
     const struct setting *known = &settings[SETTING_QUOTA_HELPDESK_MAX];
     (void)state;
-    for (uint32_t format = 3; format <= 4; format++) {
-        struct fx f;
-        struct err_detail e = {{0}};
-        fx_open(&f);
-        fx_format(&f, format);
-        struct store_view *v = view_open(&f);
-        assert_int_equal(known->check(v, known->name, SLICE_LITERAL("20 GB"), &e), format < 4 ? ERR_INVALID : 0);
-        assert_int_equal(known->check(v, known->name, SLICE_LITERAL("20"), &e), ERR_INVALID);
-        assert_int_equal(known->check(v, known->name, SLICE_LITERAL("much"), &e), ERR_INVALID);
-        store_view_close(&v);
-        fx_close(&f);
-    }
+    struct fx f;
+    struct err_detail e = {{0}};
+    fx_open(&f);
+    fx_format(&f, store_format_newest);
+    struct store_view *v = view_open(&f);
+    assert_int_equal(known->check(v, known->name, SLICE_LITERAL("20 GB"), &e), 0);
+    assert_int_equal(known->check(v, known->name, SLICE_LITERAL("20"), &e), ERR_INVALID);
+    assert_int_equal(known->check(v, known->name, SLICE_LITERAL("much"), &e), ERR_INVALID);
+    store_view_close(&v);
+    fx_close(&f);
 }
 
 static void test_validators(void **state)
@@ -235,9 +201,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_defaults_are_valid),
-        cmocka_unit_test(test_filter_expected_needs_format_4),
-        cmocka_unit_test(test_time_zone_needs_format_4),
-        cmocka_unit_test(test_helpdesk_bound_needs_a_unit_and_format_4),
+        cmocka_unit_test(test_helpdesk_bound_needs_a_unit),
         cmocka_unit_test(test_validators),
         cmocka_unit_test(test_inbound_values),
         cmocka_unit_test(test_stored_value_or_default),
