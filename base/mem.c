@@ -5,6 +5,7 @@
 #include "base/log_output.h"
 #include "base/poison.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -41,6 +42,24 @@ void *mem_realloc(void *p, size_t n)
     if (!p)
         mem_lacking(n);
     return p;
+}
+
+static size_t array_bytes(size_t count, size_t size)
+{
+    size_t n;
+    if (ckd_mul(&n, count, size))
+        mem_lacking(SIZE_MAX);
+    return n;
+}
+
+void *mem_array(size_t count, size_t size)
+{
+    return mem_zalloc(array_bytes(count, size));
+}
+
+void *mem_array_resize(void *p, size_t count, size_t size)
+{
+    return mem_realloc(p, array_bytes(count, size));
 }
 
 char *mem_strdup(const char *s)
@@ -134,6 +153,11 @@ void *arena_alloc(struct arena *a, size_t n)
     b->used += n;
     a->total += padded;
     return memset(p, 0, n);
+}
+
+void *arena_array(struct arena *a, size_t count, size_t size)
+{
+    return arena_alloc(a, array_bytes(count, size));
 }
 
 struct slice arena_copy(struct arena *a, struct slice s)

@@ -9,6 +9,9 @@
 void *mem_alloc(size_t n);  /* uninitialised */
 void *mem_zalloc(size_t n); /* zeroed */
 void *mem_realloc(void *p, size_t n);
+/* For `count` items of `size` bytes. A product that overflows ends the process, as running out of memory does. */
+[[nodiscard]] void *mem_array(size_t count, size_t size); /* zeroed */
+[[nodiscard]] void *mem_array_resize(void *p, size_t count, size_t size);
 char *mem_strdup(const char *s);
 char *mem_strndup(struct slice s); /* adds a NUL */
 void mem_free(void *p);
@@ -40,7 +43,8 @@ struct arena {
     struct arena_block *block;
     size_t total; /* bytes handed out since the last reset */
 };
-void *arena_alloc(struct arena *a, size_t n); /* 16-byte aligned, zeroed */
+void *arena_alloc(struct arena *a, size_t n);                                /* 16-byte aligned, zeroed */
+[[nodiscard]] void *arena_array(struct arena *a, size_t count, size_t size); /* as mem_array */
 struct slice arena_copy(struct arena *a, struct slice s);
 char *arena_str(struct arena *a, struct slice s); /* adds a NUL */
 void arena_reset(struct arena *a);                /* frees all but one block */
