@@ -57,6 +57,8 @@ elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64")
   add_compile_options(-mbranch-protection=standard)
 endif()
 
+add_link_options(LINKER:--as-needed) # pkg-config also names libraries that nothing here uses
+
 add_library(options INTERFACE)
 target_include_directories(options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/generated)
 target_compile_definitions(options INTERFACE _GNU_SOURCE MERLION_VERSION="${PROJECT_VERSION}")
