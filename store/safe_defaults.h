@@ -3,6 +3,8 @@
 #ifndef STORE_SAFE_DEFAULTS_H
 #define STORE_SAFE_DEFAULTS_H
 
-enum { STORE_FORMAT_SAFE_DEFAULTS = 8 };
+#include <stdint.h>
+
+constexpr uint32_t STORE_FORMAT_SAFE_DEFAULTS = 8;
 
 #endif

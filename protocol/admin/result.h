@@ -8,7 +8,7 @@
 struct admin_verb;
 
 #define AUDIT_INCOMPLETE "partly done" /* the outcome in the audit log */
-enum { ADMIN_INCOMPLETE_HTTP_STATUS = 424 };
+constexpr int ADMIN_INCOMPLETE_HTTP_STATUS = 424;
 
 /* Marks the result as partly done. The sentence says what is missing and what to do about it; the reference to it is taken.
  * A remark about work that is complete is a note instead (admin_note). */

@@ -154,8 +154,8 @@ static void attributes_reinstate(struct store *s, const struct account *a, bool 
         batch_attribute_set(s, owner, SLICE_LITERAL("directory.id"), SLICE_LITERAL(""));
 }
 
-static int reinstate_check(struct store *s, const Merlion__UserReinstate *m, struct removed_user *user_r,
-                           struct slice *address_r, const char **why_r)
+[[nodiscard]] static int reinstate_check(struct store *s, const Merlion__UserReinstate *m, struct removed_user *user_r,
+                                         struct slice *address_r, const char **why_r)
 {
     struct key k;
     struct slice value;

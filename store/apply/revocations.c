@@ -183,7 +183,7 @@ void revocation_of_user(struct store *s, const struct account *a)
             buf_put_bytes(&kept, value);
         }
     (void)batch_attribute_get(s, owner_account(a->id), SLICE_LITERAL("totp"), &value);
-    list.factor = attribute_grant_next(SLICE_LITERAL("totp"), value, &(size_t){0}, &value);
+    list.factor = attribute_grant_next(SLICE_LITERAL("totp"), value, &(size_t){}, &value);
     list.state = a->r.state;
     list.password = password;
     list.limits = buf_slice(&kept);

@@ -39,7 +39,7 @@ static uint64_t *hashes_collect(struct slice text, size_t *n_r)
     size_t n = 0;
     for (struct slice rest = text; address_next(&rest).n > 0;)
         n++;
-    uint64_t *hashes = mem_alloc((n + 1) * sizeof *hashes);
+    uint64_t *hashes = mem_array(n + 1, sizeof *hashes);
     for (size_t i = 0; i < n; i++)
         hashes[i] = hash_of(address_next(&text));
     qsort(hashes, n, sizeof *hashes, order_u64);

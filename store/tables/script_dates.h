@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 
-enum { SCRIPT_DATES_SIZE_MAX = 16 + (2000 * 16) }; /* further addresses get the first version's time */
+constexpr size_t SCRIPT_DATES_SIZE_MAX = 16 + (2000 * 16); /* further addresses get the first version's time */
 
 struct dated_script {
     struct slice text, dates;

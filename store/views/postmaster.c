@@ -7,7 +7,7 @@
 
 constexpr unsigned FIRST_USERS_MAX = 4000;
 
-enum rank { RANK_HAS_ROOM, RANK_FULL, RANK_LOCKED, RANK_NOBODY };
+enum rank : uint8_t { RANK_HAS_ROOM, RANK_FULL, RANK_LOCKED, RANK_NOBODY };
 
 struct choice {
     struct store_view *view;

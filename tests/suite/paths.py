@@ -7,6 +7,7 @@ import subprocess
 # The longest prefix of a changed file applies. A bare name is a scenario; "+" marks another step. Wildcards are allowed.
 STEPS_OF = {
     ".clang-tidy": "+lint",
+    "tests/c23.clang-tidy": "+lint",
     "CMake": "+package",
     "base/": "bad-input",
     "base/log": "bad-input logs stalls",

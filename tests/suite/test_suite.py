@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests of the test runner: its counts, the steps that it selects, schedules and runs again, and the lint cache."""
+"""Tests of the test runner: its counts, the steps that it selects, schedules and runs again, and the lint's rules and cache."""
 import contextlib
 import fnmatch
 import glob
@@ -173,6 +173,32 @@ class Selection(unittest.TestCase):
                          ["cluster-webmail-firefox", "cluster-webmail-hostile", "cluster-webmail-webkit"])
         self.assertEqual(paths.steps_for(["tests/cluster/support/cluster.py"]), [])
         self.assertEqual(paths.steps_for(["docs/reference/postfix-dovecot-differences.md"]), ["cluster-differential"])
+
+
+class C23Rules(unittest.TestCase):
+    """clang-tidy only warns of a rule that it cannot parse, so each is tried on what it forbids and on what it asks for."""
+    EXAMPLES = {
+        "nodiscard": ("int f(void);", "[[nodiscard]] int f(void); int f(void) { return 0; } int main(void) {}"),
+        "checked-size": ("void *mem_alloc(long); void f(long n) { mem_alloc(8 + n * sizeof n); }",
+                         "void *mem_alloc(long); void f(long n) { mem_alloc(sizeof n); }"),
+        "counted-by": ("struct s { int n, p[]; };", "struct s { int n; int p[] __attribute__((counted_by(n))); };"),
+        "constexpr": ("enum : int { A = 1 };", "constexpr int A = 1; enum : int { B, C };"),
+        "fixed-enum": ("enum kind { A };", "enum kind : char { A = 1 };"),
+        "empty-initializer": ("struct { int a, b; } s = {0};", "struct { int a, b; } s = {}, t = {0, 1}, u = {.b = 0};"),
+        "unnamed-parameter": ("void f(int n) { (void)n; }", "void f(int) {}"),
+        "use-nullptr": ("#include <stddef.h>\nchar *p = NULL;", "char *p = nullptr;"),
+    }
+
+    def findings(self, text):
+        with tempfile.TemporaryDirectory(suffix="store") as top:
+            Path(top, "a.c").write_text(text)
+            r = subprocess.run(["clang-tidy-22", "--experimental-custom-checks", "--config-file=tests/c23.clang-tidy", top + "/a.c", "--",
+                                "-std=gnu23"], capture_output=True, text=True)
+        return r.returncode, re.findall(r"\[(?:custom|modernize)-([\w-]+)", r.stdout)
+
+    def test_each_rule(self):
+        for rule, (wrong, right) in self.EXAMPLES.items():
+            self.assertEqual((self.findings(wrong), self.findings(right)), ((1, [rule]), (0, [])))
 
 
 class Cache(unittest.TestCase):

@@ -62,8 +62,8 @@ static bool event_take(void *arg, struct slice attribute, struct slice value)
     return true;
 }
 
-static int folder_restore(struct admin_call *c, uint64_t account, const json_t *deletion,
-                          struct admin_outcome *outcome_r)
+[[nodiscard]] static int folder_restore(struct admin_call *c, uint64_t account, const json_t *deletion,
+                                        struct admin_outcome *outcome_r)
 {
     char *name = arena_str(admin_arena(c), json_get_slice(deletion, "name"));
     COMMAND(MailboxCreate, mailbox_create, MAILBOX_CREATE);

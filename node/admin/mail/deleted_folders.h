@@ -4,7 +4,7 @@
 
 #include "node/admin/admin.h"
 
-enum { DELETED_TARGET_SIZE = 2048 }; /* more than a valid name, so that one which is cut is refused */
+constexpr size_t DELETED_TARGET_SIZE = 2048; /* more than a valid name, so that one which is cut is refused */
 
 /* Where the contents of a selected folder go: the subfolders of --mailbox stay below --to. Any thread. Returns target_r. */
 char *deleted_target(const struct admin_call *c, struct slice folder, char target_r[DELETED_TARGET_SIZE]);

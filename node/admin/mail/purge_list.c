@@ -10,7 +10,11 @@
 
 #define PURGE_ATTRIBUTE "purge/" /* followed by the complement of the id, so that the newest comes first */
 constexpr int64_t DAY_MS = 24LL * 3600 * 1000;
-enum { CRITERIA_MAX = 4000, PAGE_ROWS = 50, RECORDS_MAX = 10000, PRUNED_MAX = 100, RANDOM_BITS = 8 };
+constexpr unsigned CRITERIA_MAX = 4000;
+constexpr unsigned PAGE_ROWS = 50;
+constexpr unsigned RECORDS_MAX = 10000;
+constexpr unsigned PRUNED_MAX = 100;
+constexpr unsigned RANDOM_BITS = 8;
 
 uint64_t purge_id_new(const struct admin_call *c)
 {

@@ -8,7 +8,8 @@
 #include "node/transport/inbound/checks/private_clients.h"
 #include "node/transport/relay/networks.h"
 
-enum { SLOTS_MAX = 1024, CLIENTS_MAX = 1000 }; /* the newest 64 MB of the trace */
+constexpr unsigned SLOTS_MAX = 1024; /* the newest 64 MB of the trace */
+constexpr unsigned CLIENTS_MAX = 1000;
 
 static const struct effect checked = {"private-networks-checked",
                                       "Mail from private addresses will be checked and scanned, and `private` leaves "

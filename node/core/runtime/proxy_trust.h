@@ -9,7 +9,7 @@
 
 #include "node/core/runtime/proxy.h"
 
-enum { PROXY_SOURCES_MAX = 128 };
+constexpr unsigned PROXY_SOURCES_MAX = 128;
 
 struct member_balancers {
     struct network sources[PROXY_SOURCES_MAX]; /* the addresses from which they connect */

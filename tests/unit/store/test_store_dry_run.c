@@ -5,7 +5,7 @@
 #include "store/dry_run.h"
 #include "store/tables/schema.h"
 
-static int dry_run(struct fx *f, const Merlion__Command *c)
+[[nodiscard]] static int dry_run(struct fx *f, const Merlion__Command *c)
 {
     uint8_t packed[256];
     struct bytes *answer;

@@ -7,7 +7,8 @@
 #include <pthread.h>
 #include <stdio.h>
 
-enum { REMEMBERED_MAX = 4, REMEMBER_MS = 24 * 3600 * 1000 };
+constexpr int REMEMBERED_MAX = 4;
+constexpr int REMEMBER_MS = 24 * 3600 * 1000;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct remembered {
