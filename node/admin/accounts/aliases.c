@@ -139,7 +139,7 @@ static void references_stay(struct admin_call *c)
     admin_ok(c, c->answer);
 }
 
-/* Scripts for 0.6.0 add a rebuilt alias to its lists again, which must not fail because it has already returned to them. */
+/* Adding a rebuilt alias to its lists again must not fail because it has already returned to them. */
 static bool has_returned_targets(struct admin_call *c, const char **targets, size_t n)
 {
     struct slice present, stamp;

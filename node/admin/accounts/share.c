@@ -45,7 +45,7 @@ static void share_propose(struct admin_call *c, bool end)
     op.address = arg(c, "address");
     op.n_members = admin_arg_list(&c->request, "members", members, MEMBERS_MAX);
     op.members = (char **)members;
-    /* The refusal would quote it in the audit log, where a node of 0.6.0 takes a very long text for corruption. */
+    /* The refusal would quote it in the audit log, however long it is. */
     for (size_t i = 0; i < op.n_members; i++)
         if (strlen(members[i]) >= ADMIN_ADDRESS_MAX) {
             admin_fail(c, ERR_NOTFOUND, "specify users by their full addresses (mailctl user list)",

@@ -33,7 +33,7 @@ static void password_work(struct compute_job *job)
     struct admin_call *c = container_of(job, struct admin_call, hashing.job);
     const char *plain = arg(c, "password");
     struct foreign_password taken;
-    if (admin_arg_bool(&c->request, "password_hash") && foreign_take(plain, store_format_newest, &taken, NULL) == 0)
+    if (admin_arg_bool(&c->request, "password_hash") && foreign_take(plain, &taken, NULL) == 0)
         plain = taken.text;
     c->password_status = password_hash(slice_str(plain), c->host->services->password_cost, c->password);
     mem_wipe(&taken, sizeof taken);
@@ -72,7 +72,7 @@ static void hash_then(struct admin_call *c, admin_handler *then)
 {
     struct err_detail why = {{0}};
     struct foreign_password taken;
-    if (foreign_take(arg(c, "password"), admin_format(c), &taken, &why)) {
+    if (foreign_take(arg(c, "password"), &taken, &why)) {
         admin_fail(c, ERR_INVALID, "see: mailctl user add --help", "%s", why.text);
     } else if (taken.plain) {
         mem_wipe(&taken, sizeof taken);

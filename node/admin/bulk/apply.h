@@ -160,7 +160,7 @@ void apply_plan(struct apply *a, struct store_view *v, struct replication *r);
 /* apply_check.c. False: the error is recorded. The first refuses invisible characters in names that are new. The second is
  * for a new user: it also converts another server's hash to the stored form. length: the minimum for a password. */
 bool apply_names_check(struct apply *a, struct store_view *v, const struct apply_item *i);
-bool apply_password_check(struct apply *a, struct store_view *v, struct apply_item *i, unsigned length);
+bool apply_password_check(struct apply *a, struct apply_item *i, unsigned length);
 /* apply_domain_alias.c. The primary domain of a name once the file is applied; the name itself if it is no alias. */
 struct slice apply_domain_primary(const struct apply *a, struct store_view *v, struct slice domain);
 const char *apply_alias_of_take(struct apply *a, struct apply_item *i, const json_t *value);

@@ -36,11 +36,11 @@ bool apply_names_check(struct apply *a, struct store_view *v, const struct apply
 
 /* Accepts what `user add --password-hash` accepts. As there, the password policy does not apply to a plaintext password
  * from another server. */
-static int hash_convert(struct apply *a, struct apply_item *i, uint32_t format, struct err_detail *why)
+static int hash_convert(struct apply *a, struct apply_item *i, struct err_detail *why)
 {
     struct foreign_password taken;
 
-    if (foreign_take(i->hash, format, &taken, why) != 0)
+    if (foreign_take(i->hash, &taken, why) != 0)
         return ERR_INVALID;
     const char *text = arena_str(&a->arena, slice_str(taken.text));
     mem_wipe((void *)(uintptr_t)i->hash, strlen(i->hash));
@@ -50,14 +50,14 @@ static int hash_convert(struct apply *a, struct apply_item *i, uint32_t format, 
     return 0;
 }
 
-bool apply_password_check(struct apply *a, struct store_view *v, struct apply_item *i, unsigned length)
+bool apply_password_check(struct apply *a, struct apply_item *i, unsigned length)
 {
     struct err_detail why = {{0}};
     int rc = invisible_check(slice_str(i->hash ? i->hash : i->password), INVISIBLE_LINE,
                              i->hash ? "the hash" : "the password", &why);
 
     if (rc == 0 && i->hash)
-        rc = hash_convert(a, i, store_view_format(v), &why);
+        rc = hash_convert(a, i, &why);
     else if (rc == 0 && i->password && strlen(i->password) > PASSWORD_MAX)
         rc = err_set(&why, ERR_INVALID, "the password must be at most %d bytes long", PASSWORD_MAX);
     else if (rc == 0 && i->password)

@@ -244,7 +244,7 @@ static void dormant_show(struct planning *p, const struct apply_item *i)
 static void user_add_plan(struct planning *p, struct apply_item *i)
 {
     char quota[24], messages[24], kept[48];
-    if (!apply_password_check(p->a, p->v, i, p->password_length))
+    if (!apply_password_check(p->a, i, p->password_length))
         return;
     change_add(p, APPLY_USER_ADD, i);
     if (!i->has_quota) {

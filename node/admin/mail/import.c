@@ -50,7 +50,7 @@ static void import(struct admin_call *c)
     const char *hash = admin_arg_string(&c->request, "hash");
     if (!admin_arg_given(&c->request, "user"))
         admin_fail(c, ERR_INVALID, "see: mailctl import --help", "an import requires a user");
-    else if (hash && foreign_check(hash, admin_format(c), &why))
+    else if (hash && foreign_check(hash, &why))
         admin_fail(c, ERR_INVALID, "see: mailctl user add --help", "%s", why.text);
     else
         admin_synced(c, import_found);

@@ -34,7 +34,7 @@ struct table {
 struct routes {
     struct table routes, sources, hosts; /* sorted by their first member, a string */
     struct route fallback;
-    bool has_senders, needs_format_5;
+    bool has_senders;
 };
 
 /* ---- lines ---- */
@@ -222,7 +222,6 @@ static int route_host_set(struct lines *l, struct route *r, struct slice v)
 
 static int route_family_set(struct lines *l, struct route *r, struct slice v)
 {
-    r->has_family = true;
     r->unused[ROUTE_IPV4] = slice_ieq(v, SLICE_LITERAL("ipv6"));
     r->unused[ROUTE_IPV6] = slice_ieq(v, SLICE_LITERAL("ipv4"));
     if (r->unused[ROUTE_IPV4] || r->unused[ROUTE_IPV6] || slice_ieq(v, SLICE_LITERAL("any")))
@@ -277,7 +276,6 @@ static int oauth_check(struct lines *l, const struct route *r)
 static int route_key_set(struct lines *l, struct route *r, struct slice key, struct slice v)
 {
     int rc = provider_key_set(l, r, key, v);
-    r->needs_format_5 |= rc == 0 || v.n > ROUTE_TEXT_MAX;
     if (rc != ERR_NOTFOUND)
         return rc;
     if (slice_eq(key, SLICE_LITERAL("host")))
@@ -333,7 +331,6 @@ static int route_check(struct lines *l, struct route *r)
         return fail(l, "a password requires TLS: use tls=verify, require or wrapped");
     if (r->pattern[0] == '@' && (r->hold || r->rate))
         return fail(l, "hold= and rate= apply by destination, and cannot be part of a sender's route");
-    r->needs_format_5 |= r->pattern[0] == '@';
     return r->oauth ? oauth_check(l, r) : 0;
 }
 
@@ -453,7 +450,6 @@ int routes_new(struct slice routes, struct slice sources, struct slice hosts, st
     for (unsigned i = 0; rc == 0 && i < r->routes.n; i++) {
         const struct route *t = row_at(&r->routes, i);
         r->has_senders |= t->pattern[0] == '@';
-        r->needs_format_5 |= t->needs_format_5;
     }
     if (rc)
         routes_free(&r);
@@ -525,11 +521,6 @@ bool route_any_has_sender(const struct routes *r)
     return r->has_senders;
 }
 
-bool route_any_needs_format_5(const struct routes *r)
-{
-    return r->needs_format_5;
-}
-
 const char *route_source(const struct routes *r, struct slice sender)
 {
     if (sender.n == 0 || sender.n > ROUTE_TEXT_MAX || r->sources.n == 0)
@@ -565,16 +556,6 @@ void route_sources_each(const struct routes *r, const char *domain, void (*each)
         if (t->source && !t->host && (t->pattern[0] != '@' || strcmp(t->pattern + 1, domain) == 0))
             each(arg, t->source);
     }
-}
-
-bool route_any_has_family(const struct routes *r)
-{
-    for (unsigned i = 0; i < r->routes.n; i++) {
-        const struct route *t = row_at(&r->routes, i);
-        if (t->has_family)
-            return true;
-    }
-    return false;
 }
 
 bool route_family_is_excluded(const struct routes *r, enum route_family family)

@@ -43,12 +43,10 @@ struct route {
     char *user, *password; /* NULL: none */
     char *source;          /* numeric address; NULL: any */
     bool unused[ROUTE_FAMILIES];
-    bool has_family;
     bool hold;
     bool oauth;
     enum route_dkim dkim;
     char *rewrite; /* "yes" or an address; NULL: no */
-    bool needs_format_5;
     unsigned rate; /* messages an hour over the whole cluster, all by this line; 0: no limit */
 };
 
@@ -65,14 +63,12 @@ const struct route *route_find(const struct routes *r, struct slice destination)
 /* The route "@domain" of exactly this name, or NULL. */
 const struct route *route_find_sender(const struct routes *r, struct slice domain);
 bool route_any_has_sender(const struct routes *r);
-bool route_any_needs_format_5(const struct routes *r);
 /* The local address for a sender, or NULL. */
 const char *route_source(const struct routes *r, struct slice sender);
 bool route_by_sender(const struct routes *r); /* some senders have an address of their own */
 /* Each local address that the settings name for direct deliveries of a domain's mail. The domain is in lower case. */
 void route_sources_each(const struct routes *r, const char *domain, void (*each)(void *arg, const char *address),
                         void *arg);
-bool route_any_has_family(const struct routes *r); /* some route has family=, even family=any */
 /* Does family= exclude this family from all direct deliveries that use a node's default source address? */
 bool route_family_is_excluded(const struct routes *r, enum route_family family);
 /* Addresses of a host in queue.hosts: texts "ADDRESS" or "ADDRESS:PORT" / "[V6]:PORT". Returns how many; 0: not listed.

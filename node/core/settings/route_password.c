@@ -47,15 +47,6 @@ size_t route_word_length(struct slice text)
     return n > 0 && text.p[n - 1] == ';' && slice_trim(slice_first(rest, slice_find(rest, '\n'))).n > 0 ? n - 1 : n;
 }
 
-bool route_has_quoted_password(struct slice text)
-{
-    for (size_t i = 0; i < text.n; i++)
-        if (slice_istarts(slice_from(text, i), SLICE_LITERAL("password=")) &&
-            quoted_length(slice_from(text, i + strlen("password="))))
-            return true;
-    return false;
-}
-
 void route_password_read(struct slice value, struct buf *out)
 {
     if (value.n == 0 || quoted_length(value) != value.n) {

@@ -9,7 +9,6 @@
 size_t route_text_span(struct slice text, const char *separators);
 /* The length of the first word. A semicolon is part of an unquoted password, unless a space and another route follow. */
 size_t route_word_length(struct slice text);
-bool route_has_quoted_password(struct slice text);
 /* Appends the password that `value`, which follows "password=", stands for. */
 void route_password_read(struct slice value, struct buf *out);
 void route_password_write(struct slice password, struct buf *out); /* the reverse */

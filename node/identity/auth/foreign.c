@@ -10,7 +10,6 @@ enum {
     NAME_MAX_LENGTH = 30,
     VALUE_MAX = 4 * PASSWORD_MAX,
     SALT_MIN = 4, /* what Dovecot and OpenLDAP write; a shorter salt may be what truncation leaves */
-    FORMAT_2_HASH_MAX = 160,
 };
 
 enum encoding { ENCODING_DEFAULT, ENCODING_HEX, ENCODING_BASE64 };
@@ -143,8 +142,8 @@ static void text_copy(struct slice text, struct foreign_password *out)
     out->text[text.n] = 0;
 }
 
-/* The stored form has no encoding suffix, and digests in base64: earlier releases read nothing else. */
-static int hash_take(const struct scheme_hash *h, uint32_t format, struct foreign_password *out, struct err_detail *e)
+/* The stored form has no encoding suffix, and digests in base64. */
+static int hash_take(const struct scheme_hash *h, struct foreign_password *out, struct err_detail *e)
 {
     struct buf stored = {0};
     int r = 0;
@@ -156,10 +155,6 @@ static int hash_take(const struct scheme_hash *h, uint32_t format, struct foreig
         buf_append_slice(&stored, h->value);
     if (buf_len(&stored) >= PASSWORD_HASH_MAX)
         r = err_set(e, ERR_INVALID, SCHEME_UNSUPPORTED "it is longer than %d characters", PASSWORD_HASH_MAX - 1);
-    else if (format < STORE_FORMAT_DURABLE && (!scheme_hash_is_in_format_2(h) || buf_len(&stored) >= FORMAT_2_HASH_MAX))
-        r = err_set(e, ERR_INVALID,
-                    "nodes of earlier releases cannot verify this password hash: upgrade all nodes and run mailctl "
-                    "upgrade finalize first");
     else
         text_copy(buf_slice(&stored), out);
     buf_close(&stored);
@@ -183,7 +178,7 @@ static int plain_take(struct slice password, bool counted, struct foreign_passwo
     return 0;
 }
 
-int foreign_take(const char *given, uint32_t format, struct foreign_password *out, struct err_detail *e)
+int foreign_take(const char *given, struct foreign_password *out, struct err_detail *e)
 {
     struct parts p;
     struct scheme_hash h;
@@ -195,15 +190,15 @@ int foreign_take(const char *given, uint32_t format, struct foreign_password *ou
     int r = out->plain ? decode(p.encoding == ENCODING_DEFAULT ? p.text : blanks_trim(p.text), p.encoding, &bytes, e)
                        : parse(&p, SALT_MIN, &bytes, &h, e);
     if (r == 0)
-        r = out->plain ? plain_take(buf_slice(&bytes), counted, out, e) : hash_take(&h, format, out, e);
+        r = out->plain ? plain_take(buf_slice(&bytes), counted, out, e) : hash_take(&h, out, e);
     buf_wipe(&bytes);
     return r;
 }
 
-int foreign_check(const char *given, uint32_t format, struct err_detail *e)
+int foreign_check(const char *given, struct err_detail *e)
 {
     struct foreign_password taken;
-    int r = foreign_take(given, format, &taken, e);
+    int r = foreign_take(given, &taken, e);
     mem_wipe(&taken, sizeof taken);
     return r;
 }

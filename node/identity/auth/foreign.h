@@ -14,12 +14,11 @@ struct foreign_password {
     char text[PASSWORD_MAX + 1]; /* otherwise the hash to store, shorter than PASSWORD_HASH_MAX */
 };
 
-/* Converts a hash as the operator gave it. format: the cluster's active format; nodes of earlier releases may be running
- * before format 3, so only hashes that they can verify are accepted then. Returns 0, or ERR_INVALID with the reason why
- * no login could succeed. The detail never contains the hash. */
-int foreign_take(const char *given, uint32_t format, struct foreign_password *out, struct err_detail *e);
+/* Converts a hash as the operator gave it. Returns 0, or ERR_INVALID with the reason why no login could succeed.
+ * The detail never contains the hash. */
+int foreign_take(const char *given, struct foreign_password *out, struct err_detail *e);
 /* The same without a result, for dry runs. */
-int foreign_check(const char *given, uint32_t format, struct err_detail *e);
+int foreign_check(const char *given, struct err_detail *e);
 /* False also if `encoded` is not an imported hash. user: the account's address. Never on a loop. */
 bool foreign_verify(struct slice password, struct slice encoded, struct slice user);
 

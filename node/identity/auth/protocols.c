@@ -1,20 +1,17 @@
 #include "node/identity/auth/protocols.h"
 
-#include "store/dav.h"
-#include "store/email.h"
-
 const struct login_protocol login_protocols[] = {
-    {"imap", PROTOCOL_ATTRIBUTE_PREFIX "imap", "imap", NULL, 0},
-    {"pop3", PROTOCOL_ATTRIBUTE_PREFIX "pop3", "pop3", NULL, 0},
-    {"submission", PROTOCOL_ATTRIBUTE_PREFIX "submission", "submission", NULL, 0},
-    {"managesieve", PROTOCOL_ATTRIBUTE_PREFIX "managesieve", "sieve", NULL, 0},
-    {"jmap", PROTOCOL_ATTRIBUTE_PREFIX "jmap", "jmap", &login_protocols[0], STORE_FORMAT_EMAIL},
-    {"dav", PROTOCOL_ATTRIBUTE_PREFIX "dav", "dav", &login_protocols[0], STORE_FORMAT_DAV},
+    {"imap", PROTOCOL_ATTRIBUTE_PREFIX "imap", "imap", NULL},
+    {"pop3", PROTOCOL_ATTRIBUTE_PREFIX "pop3", "pop3", NULL},
+    {"submission", PROTOCOL_ATTRIBUTE_PREFIX "submission", "submission", NULL},
+    {"managesieve", PROTOCOL_ATTRIBUTE_PREFIX "managesieve", "sieve", NULL},
+    {"jmap", PROTOCOL_ATTRIBUTE_PREFIX "jmap", "jmap", &login_protocols[0]},
+    {"dav", PROTOCOL_ATTRIBUTE_PREFIX "dav", "dav", &login_protocols[0]},
     {0},
 };
 
 static const struct login_protocol webmail = {PROTOCOL_WEBMAIL, PROTOCOL_ATTRIBUTE_PREFIX PROTOCOL_WEBMAIL,
-                                              PROTOCOL_WEBMAIL, &login_protocols[4], STORE_FORMAT_EMAIL};
+                                              PROTOCOL_WEBMAIL, &login_protocols[4]};
 const struct login_protocol *const protocol_switches[] = {
     &login_protocols[0], &login_protocols[1],
     &login_protocols[2], &login_protocols[3],
@@ -44,15 +41,6 @@ unsigned login_protocol_scopes(const char *session)
         if (p->follows && strcmp(p->session, session) == 0)
             return login_protocol_bit(session) | login_protocol_bit(p->follows->session);
     return login_protocol_bit(session);
-}
-
-uint32_t login_protocols_format(unsigned protocols)
-{
-    uint32_t format = 0;
-    for (unsigned i = 0; login_protocols[i].name; i++)
-        if (protocols & 1U << i && login_protocols[i].format > format)
-            format = login_protocols[i].format;
-    return format;
 }
 
 /* account 0: of the domain alone. */

@@ -13,7 +13,6 @@ struct login_protocol {
     const char *session; /* session_ops.protocol */
     /* NULL, or the protocol whose switch applies while this one has none, and whose app passwords are valid for this one too. */
     const struct login_protocol *follows;
-    uint32_t format; /* releases before this data format know neither its switch nor its scope */
 };
 /* Ends with name NULL. The order is stored (activity.h). */
 extern const struct login_protocol login_protocols[];
@@ -26,8 +25,6 @@ const struct login_protocol *protocol_switch_find(struct slice attribute);
 unsigned login_protocol_bit(const char *session);
 /* The same, together with the bit of the protocol that it follows. */
 unsigned login_protocol_scopes(const char *session);
-/* The data format that a set of protocols needs. */
-uint32_t login_protocols_format(unsigned protocols);
 
 struct protocol_state {
     bool off;

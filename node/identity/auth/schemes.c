@@ -21,7 +21,6 @@
 /* Each limit is about a second of CPU time. */
 enum {
     ROUNDS_MAX = 1000 * 1000,
-    FORMAT_2_ROUNDS_MAX = 500 * 1000,
     BCRYPT_COST_MAX = 14,
     SCRYPT_WORK_MAX = 1 << 21, /* N * r * p; at most 256 MiB */
 };
@@ -403,17 +402,4 @@ const struct scheme *scheme_find(struct slice name)
         if (slice_ieq(name, slice_str(schemes[i].name)))
             return &schemes[i];
     return NULL;
-}
-
-bool scheme_hash_is_in_format_2(const struct scheme_hash *h)
-{
-    struct slice rest = h->value;
-    uint64_t rounds = 0;
-    if (h->scheme->size)
-        return h->scheme->verify == digest_verify && h->scheme->digest != EVP_md5;
-    if (h->scheme->verify != crypt_verify)
-        return skip(&rest, "$argon2id$");
-    if (skip(&rest, "$5$") || skip(&rest, "$6$"))
-        return !skip(&rest, "rounds=") || (number_take(&rest, '$', &rounds) && rounds <= FORMAT_2_ROUNDS_MAX);
-    return skip(&rest, "$1$") || skip(&rest, "$y$j9T$") || (skip(&rest, "$2") && !skip(&rest, "x"));
 }

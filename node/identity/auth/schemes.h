@@ -30,8 +30,6 @@ struct scheme {
 
 /* Ignores case. NULL: unknown. */
 const struct scheme *scheme_find(struct slice name);
-/* Whether releases before format 3 can verify this hash, which passed the check. */
-bool scheme_hash_is_in_format_2(const struct scheme_hash *h);
 
 #define SCHEME_MALFORMED "the password hash is truncated or malformed: "
 #define SCHEME_UNSUPPORTED "the password hash is unsupported: "

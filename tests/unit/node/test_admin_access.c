@@ -93,7 +93,7 @@ static int setup(void **state)
 {
     (void)state;
     fx_open(&f);
-    fx_format(&f, STORE_FORMAT_ATTRIBUTES);
+    fx_format(&f, store_format_newest);
     static const char *const domains[] = {"a.example", OWN, "z.example"};
     for (size_t i = 0; i < sizeof domains / sizeof *domains; i++) {
         uint8_t id[8] = {(uint8_t)(i + 1)};

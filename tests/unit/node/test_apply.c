@@ -77,6 +77,7 @@ static void test_apply(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     applies(&f, company,
             "+ domain example.org: catch-all ann@example.org\n"
             "+ domain xn--mnchen-3ya.example\n"
@@ -118,6 +119,7 @@ static void test_order(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     struct apply *a = planned(&f, company, false, -1);
     const struct apply_list *l = &a->changes[APPLY_ALIAS_SET];
     assert_int_equal(l->n, 3);
@@ -145,6 +147,7 @@ static void test_written(void **state)
     struct fx f, g;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     struct apply *a = planned(&f, company, false, -1);
     make(&f, a);
     apply_free(a);
@@ -155,6 +158,7 @@ static void test_written(void **state)
     assert_non_null(
         strstr(first, "{\"alias\": \"info@example.org\", \"targets\": [\"ann@example.org\", \"X@else.com\"]}\n"));
     fx_open(&g);
+    fx_format(&g, store_format_newest);
     a = planned(&g, first, true, 0);
     expect(&a->errors, "");
     make(&g, a);
@@ -222,6 +226,7 @@ static void test_wrong(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     fx_domain(&f, "x.org", "");
     fx_user(&f, "a@x.org", 0);
     fx_alias(&f, "last@x.org", "a@x.org", NULL);
@@ -251,6 +256,7 @@ static void test_domain_aliases(void **state)
     (void)state;
     fx_open(&f);
     fx_format(&f, store_format_newest);
+    fx_format(&f, store_format_newest);
     applies(&f,
             "{\"domain\": \"x.net\", \"alias_of\": \"X.org\"}\n{\"domain\": \"x.org\"}\n"
             "{\"alias\": \"a@x.org\", \"targets\": \"postmaster@x.net\"}",
@@ -278,6 +284,7 @@ static void test_kept_passwords(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     fx_domain(&f, "x.org", "");
     fx_user(&f, "a@x.org", 0);
     fx_user(&f, "b@x.org", 0);
@@ -299,6 +306,7 @@ static void test_invisible(void **state)
     struct buf line = {0};
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     fx_domain(&f, "x.org", "");
     fx_user(&f, "\ufeffold@x.org", 0);
     fx_alias(&f, "i@x.org", "a\u200b@else.com", NULL);
@@ -340,6 +348,7 @@ static void test_unchanged_legacy_values(void **state)
     struct apply_command c;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     fx_domain(&f, "x.org", "");
     fx_user(&f, "a@x.org", 0);
     fx_domain(&f, "y.org", "a+\u200b@x.org");
@@ -359,6 +368,7 @@ static void test_foreign_hashes(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     fx_domain(&f, "x.org", "");
     refuses(&f, "{\"user\": \"a@x.org\", \"hash\": \"short\"}", "file:1: a@x.org: the password hash");
     struct apply *a = planned(&f,
@@ -412,6 +422,7 @@ static void test_journal_to(void **state)
     struct store_view *v;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     fx_domain(&f, "x.org", "");
     fx_user(&f, "a@x.org", 0);
     fx_user(&f, "quota@x.org", 1000);
@@ -438,6 +449,7 @@ static void test_prune(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     fx_domain(&f, "x.org", "");
     fx_domain(&f, "y.org", "");
     fx_domain(&f, "z.org", "");
@@ -484,6 +496,7 @@ static void test_cut(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     for (size_t n = 0; n < sizeof company; n++) {
         char text[sizeof company];
         snprintf(text, n + 1, "%s", company);
@@ -500,6 +513,7 @@ static void test_orphan(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     fx_domain(&f, "x.org", "gone@x.org");
     fx_alias(&f, "i@x.org", "gone@x.org", NULL);
     char *text = written(&f);
@@ -517,6 +531,7 @@ static void test_passwords(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     struct apply *a = planned(&f, company, false, -1);
     assert_true(apply_makes_passwords(a));
     apply_passwords_make(a);
@@ -547,6 +562,7 @@ static void test_shares(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
+    fx_format(&f, store_format_newest);
     applies(
         &f,
         "{\"domain\": \"x.org\"}\n{\"user\": \"info@x.org\"}\n{\"user\": \"ann@x.org\"}\n{\"user\": \"bob@x.org\"}\n"

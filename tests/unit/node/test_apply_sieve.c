@@ -89,7 +89,7 @@ static void populate(struct fx *f)
 {
     char text[2000];
     fx_open(f);
-    fx_format(f, STORE_FORMAT_SIEVE);
+    fx_format(f, store_format_newest);
     snprintf(text, sizeof text, "%s" USERS, sieve_lines);
     applies(f, text, false, NULL);
 }
@@ -195,20 +195,6 @@ static void test_errors(void **state)
     fx_close(&f);
 }
 
-static void test_old_format(void **state)
-{
-    struct fx f;
-    (void)state;
-    fx_open(&f);
-    fx_format(&f, STORE_FORMAT_SIEVE - 1);
-    applies(&f, USERS, false, NULL);
-    struct apply *a = planned(&f, sieve_lines, false);
-    assert_int_equal(a->error_n, 6);
-    assert_int_equal(apply_count(a), 0);
-    apply_free(a);
-    fx_close(&f);
-}
-
 static void test_dates(void **state)
 {
     const int64_t day = 1799366400; /* 2027-01-08 00:00 UTC */
@@ -250,8 +236,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip), cmocka_unit_test(test_changes),
         cmocka_unit_test(test_set_by),     cmocka_unit_test(test_prune_keeps_what_users_have),
-        cmocka_unit_test(test_errors),     cmocka_unit_test(test_old_format),
-        cmocka_unit_test(test_dates),
+        cmocka_unit_test(test_errors),     cmocka_unit_test(test_dates),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,82 +9,79 @@
 
 #include <stdio.h>
 
-enum { COST = 1, FORMAT = 3 };
+enum { COST = 1 };
 #define USER SLICE_LITERAL("ann@example.org")
 
-/* Hashes of "a secret", with the first format in which they are accepted. */
-static const struct {
-    uint32_t format;
-    const char *hash;
-} good[] = {
+/* Hashes of "a secret". */
+static const char *const good[] = {
     /* From doveadm pw -u ann@example.org; the second DIGEST-MD5 with -u ann. */
-    {2, "{ARGON2ID}$argon2id$v=19$m=65536,t=3,p=1$B9OOjj6e3PirKJDVHSaKQg$c3yf7JMI1/l+UTmtaJkSwERoqEYHOMa9XyP4"
-        "OtBH8rc"},
-    {2, "{BLF-CRYPT}$2y$05$SydfGuL.GqAFfocmlBg3beH35C.kMyCe5tCBESpAAqdZqnZjQUW3m"},
-    {2, "{CRYPT}$2y$05$lCYrdqmaztBXtejj2FHJXOKTzo39yJyuOAUo1fbYHCOA/RmoitgIu"},
-    {2, "{SHA512-CRYPT}$6$6pIDweurxsgnsQrw$1wM5A/Ks1OlNSujJ50I/pnryPBgy09VR2dS/teaffl.1FWCb9Kx/gVNQNpiw5eiA0S"
-        "QmPe0NHAK96di6Hvgvx/"},
-    {2, "{SHA256-CRYPT}$5$/d9mj5uWWRh5BzaX$boII.MqIGEso.kUuBStcbKqTVm9veRIoViPAgKE2J04"},
-    {2, "{MD5-CRYPT}$1$iXvRPAUo$MxePp8pJjB3xGeOmNdmoA0"},
-    {2, "{MD5}$1$5mLY/Nei$SvMWjRqE9y6CnOdOlIDIc/"},
-    {2, "{SHA}ZrnlrvmM7ZCOV3FAvM7la89NKbk="},
-    {2, "{SHA1}ZrnlrvmM7ZCOV3FAvM7la89NKbk="},
-    {2, "{SHA256}mEylFiIAc0xZIUjxggtxBX8JhXPROGZrSGY+TjDNjTo="},
-    {2, "{SHA512}Im/Zt8ncJuTXfP5x96mYof1k489BpDMz56rXbQwzGEn1jOPIytokiuvzdR99Fb7/f1ZhPfcH6dcD8k6cH8OmKg=="},
-    {2, "{SSHA}zcRReRox0YEVYhnnpyY/2xEOgDvJYwE5"},
-    {2, "{SSHA256}H3d663gLxe1aQMvWFhSK+/sTdMUkBnzSvsCyHvRsYn2OMtWn"},
-    {2, "{SSHA512}i8Rr+H1u8rq7Bn0FkwTo3mGme7nqIeaQZoc4Obh7DnHqyVa2GvKQtvcwLH4eAuCLAivHZn9zQuAUIRtJUllwXi0JTcc"
-        "="},
-    {2, "{SHA256.HEX}984ca5162200734c592148f1820b71057f098573d138666b48663e4e30cd8d3a"},
-    {2, "{SSHA.HEX}207eb1ab33fe30daa09446cc6754f132d6559d3792c179ee"},
-    {2, "{SSHA512.HEX}92ec4bdd315f11242f026ce551796970163e70216f0d49da9622de4f0125f0222314e7520542674fb6f11c5"
-        "9f9dbb45f9c643252cc119a332b76ac9cc203ed7782bec16b"},
-    {2, "{SHA512-CRYPT.B64}JDYkdlAyS1NHdEx2dXRoN3YvaSR0R1lKVEQ2UUV6VjRYRkNmd21meURVS2VyMGJ4cDFDQi80d2xHeVE5eS"
-        "9ncUJHT3RtVVB1LktLR0F0a3ZwSVc5cmZHMkk4UnZxcXBTeFgva2Q2MFJrLw=="},
-    {2, "{MD5.HEX}2431244f2f76376267637624614934717261396849476c4d6e7a79616a723448642e"},
-    {2, "{SHA256-CRYPT}$5$rounds=1000$KPt8wwA0iDw45HdQ$Fp37VWllrZS5dwVewG8gefRUxmxeIUow2O20EN3x.mA"},
-    {3, "{ARGON2I}$argon2i$v=19$m=32768,t=4,p=1$ZE+XNzIqJscgblbdcbEYeg$4dsClaoAWUSdydMc5ysDYRD/jTbzl86lS+Tfqp"
-        "NyUuM"},
-    {3, "{DES-CRYPT}A6Nuq1/zy0V9A"},
-    {3, "{PLAIN-MD5}8b32185212f8625d1752b360f224fba2"},
-    {3, "{PLAIN-MD5.B64}izIYUhL4Yl0XUrNg8iT7og=="},
-    {3, "{LDAP-MD5}izIYUhL4Yl0XUrNg8iT7og=="},
-    {3, "{LDAP-MD5.HEX}8b32185212f8625d1752b360f224fba2"},
-    {3, "{SMD5}x7CQg/TlIE8kwZatzwODmJBQbWs="},
-    {3, "{SMD5.HEX}494ff196709057381734b96528857e7d58ffcab2"},
-    {3, "{CRAM-MD5}b82a5fcd60ac267af4e4d8f1311cf19750134f2446d80fe87324b6b590f4c73d"},
-    {3, "{CRAM-MD5.BASE64}uCpfzWCsJnr05NjxMRzxl1ATTyRG2A/ocyS2tZD0xz0="},
-    {3, "{HMAC-MD5}b82a5fcd60ac267af4e4d8f1311cf19750134f2446d80fe87324b6b590f4c73d"},
-    {3, "{DIGEST-MD5}15e5729e6cc9255b5fd65509a4dd4a1c"},
-    {3, "{PLAIN-MD4}a3e733c90baa5ad08ad64267e1c523f8"},
-    {3, "{PBKDF2}$1$.v4CoI8cCFzy3ztl$5000$efa2906495933d2cb90594a4d8022b412322faca"},
-    {3, "{PBKDF2.HEX}243124674632353337784d46772f75356f636b24353030302435323138333366336361633439323135616437"
-        "613135353338666665386532343132356136633732"},
-    {3, "{SCRAM-SHA-1}4096,6fv6HHfFsuffDoRLQILHoA==,8RPn/6TACuGwGsNKUIqH7Npi+DM=,RW4ZSEFk0ffpJa0P43l00VaJ+OM="},
-    {3, "{SCRAM-SHA-256}4096,JOWUhgykWx5XWCJOjCQBmA==,CYFdkYzLgZAs4D6Yv0cVuGfU7F3rPhbVCrgxiJ5xsCI=,+JPbY8q8w/"
-        "Y7LoSjcgz69vl/XJtLFzOb7FSJ/hLRcQg="},
-    {3, "{DIGEST-MD5}341df62a14a45f440b428f8bf82c291d"},
+    "{ARGON2ID}$argon2id$v=19$m=65536,t=3,p=1$B9OOjj6e3PirKJDVHSaKQg$c3yf7JMI1/l+UTmtaJkSwERoqEYHOMa9XyP4"
+    "OtBH8rc",
+    "{BLF-CRYPT}$2y$05$SydfGuL.GqAFfocmlBg3beH35C.kMyCe5tCBESpAAqdZqnZjQUW3m",
+    "{CRYPT}$2y$05$lCYrdqmaztBXtejj2FHJXOKTzo39yJyuOAUo1fbYHCOA/RmoitgIu",
+    "{SHA512-CRYPT}$6$6pIDweurxsgnsQrw$1wM5A/Ks1OlNSujJ50I/pnryPBgy09VR2dS/teaffl.1FWCb9Kx/gVNQNpiw5eiA0S"
+    "QmPe0NHAK96di6Hvgvx/",
+    "{SHA256-CRYPT}$5$/d9mj5uWWRh5BzaX$boII.MqIGEso.kUuBStcbKqTVm9veRIoViPAgKE2J04",
+    "{MD5-CRYPT}$1$iXvRPAUo$MxePp8pJjB3xGeOmNdmoA0",
+    "{MD5}$1$5mLY/Nei$SvMWjRqE9y6CnOdOlIDIc/",
+    "{SHA}ZrnlrvmM7ZCOV3FAvM7la89NKbk=",
+    "{SHA1}ZrnlrvmM7ZCOV3FAvM7la89NKbk=",
+    "{SHA256}mEylFiIAc0xZIUjxggtxBX8JhXPROGZrSGY+TjDNjTo=",
+    "{SHA512}Im/Zt8ncJuTXfP5x96mYof1k489BpDMz56rXbQwzGEn1jOPIytokiuvzdR99Fb7/f1ZhPfcH6dcD8k6cH8OmKg==",
+    "{SSHA}zcRReRox0YEVYhnnpyY/2xEOgDvJYwE5",
+    "{SSHA256}H3d663gLxe1aQMvWFhSK+/sTdMUkBnzSvsCyHvRsYn2OMtWn",
+    "{SSHA512}i8Rr+H1u8rq7Bn0FkwTo3mGme7nqIeaQZoc4Obh7DnHqyVa2GvKQtvcwLH4eAuCLAivHZn9zQuAUIRtJUllwXi0JTcc"
+    "=",
+    "{SHA256.HEX}984ca5162200734c592148f1820b71057f098573d138666b48663e4e30cd8d3a",
+    "{SSHA.HEX}207eb1ab33fe30daa09446cc6754f132d6559d3792c179ee",
+    "{SSHA512.HEX}92ec4bdd315f11242f026ce551796970163e70216f0d49da9622de4f0125f0222314e7520542674fb6f11c5"
+    "9f9dbb45f9c643252cc119a332b76ac9cc203ed7782bec16b",
+    "{SHA512-CRYPT.B64}JDYkdlAyS1NHdEx2dXRoN3YvaSR0R1lKVEQ2UUV6VjRYRkNmd21meURVS2VyMGJ4cDFDQi80d2xHeVE5eS"
+    "9ncUJHT3RtVVB1LktLR0F0a3ZwSVc5cmZHMkk4UnZxcXBTeFgva2Q2MFJrLw==",
+    "{MD5.HEX}2431244f2f76376267637624614934717261396849476c4d6e7a79616a723448642e",
+    "{SHA256-CRYPT}$5$rounds=1000$KPt8wwA0iDw45HdQ$Fp37VWllrZS5dwVewG8gefRUxmxeIUow2O20EN3x.mA",
+    "{ARGON2I}$argon2i$v=19$m=32768,t=4,p=1$ZE+XNzIqJscgblbdcbEYeg$4dsClaoAWUSdydMc5ysDYRD/jTbzl86lS+Tfqp"
+    "NyUuM",
+    "{DES-CRYPT}A6Nuq1/zy0V9A",
+    "{PLAIN-MD5}8b32185212f8625d1752b360f224fba2",
+    "{PLAIN-MD5.B64}izIYUhL4Yl0XUrNg8iT7og==",
+    "{LDAP-MD5}izIYUhL4Yl0XUrNg8iT7og==",
+    "{LDAP-MD5.HEX}8b32185212f8625d1752b360f224fba2",
+    "{SMD5}x7CQg/TlIE8kwZatzwODmJBQbWs=",
+    "{SMD5.HEX}494ff196709057381734b96528857e7d58ffcab2",
+    "{CRAM-MD5}b82a5fcd60ac267af4e4d8f1311cf19750134f2446d80fe87324b6b590f4c73d",
+    "{CRAM-MD5.BASE64}uCpfzWCsJnr05NjxMRzxl1ATTyRG2A/ocyS2tZD0xz0=",
+    "{HMAC-MD5}b82a5fcd60ac267af4e4d8f1311cf19750134f2446d80fe87324b6b590f4c73d",
+    "{DIGEST-MD5}15e5729e6cc9255b5fd65509a4dd4a1c",
+    "{PLAIN-MD4}a3e733c90baa5ad08ad64267e1c523f8",
+    "{PBKDF2}$1$.v4CoI8cCFzy3ztl$5000$efa2906495933d2cb90594a4d8022b412322faca",
+    "{PBKDF2.HEX}243124674632353337784d46772f75356f636b24353030302435323138333366336361633439323135616437"
+    "613135353338666665386532343132356136633732",
+    "{SCRAM-SHA-1}4096,6fv6HHfFsuffDoRLQILHoA==,8RPn/6TACuGwGsNKUIqH7Npi+DM=,RW4ZSEFk0ffpJa0P43l00VaJ+OM=",
+    "{SCRAM-SHA-256}4096,JOWUhgykWx5XWCJOjCQBmA==,CYFdkYzLgZAs4D6Yv0cVuGfU7F3rPhbVCrgxiJ5xsCI=,+JPbY8q8w/"
+    "Y7LoSjcgz69vl/XJtLFzOb7FSJ/hLRcQg=",
+    "{DIGEST-MD5}341df62a14a45f440b428f8bf82c291d",
     /* From libxcrypt, openssl dgst -md4 and Python's hashlib.scrypt. */
-    {2, "$y$j9T$F5Jx5fExrKuPp53xLKQ..1$mW/kfwljDRptymiZ4mtZ3H/soHdlaEncLpL2iOMmV4C"},
-    {3, "$y$j75$F5Jx5fExrKuPp53xLKQ..1$RYzn2z8xdKrWsBWMHksTcBSj90WRdxbvvT36KeyDU17"},
-    {3, "{NTLM}01610CA63FC6868F0391C63F9ABB3E02"},
-    {3, "$scrypt$ln=15,r=8,p=1$000102030405060708090a0b0c0d0e0f$399fe19687578b08d199f1ab9bac14fdb57d9d28223c5"
-        "a9d9833435f85088b33"},
+    "$y$j9T$F5Jx5fExrKuPp53xLKQ..1$mW/kfwljDRptymiZ4mtZ3H/soHdlaEncLpL2iOMmV4C",
+    "$y$j75$F5Jx5fExrKuPp53xLKQ..1$RYzn2z8xdKrWsBWMHksTcBSj90WRdxbvvT36KeyDU17",
+    "{NTLM}01610CA63FC6868F0391C63F9ABB3E02",
+    "$scrypt$ln=15,r=8,p=1$000102030405060708090a0b0c0d0e0f$399fe19687578b08d199f1ab9bac14fdb57d9d28223c5"
+    "a9d9833435f85088b33",
 };
 
 static struct foreign_password take(const char *given)
 {
     struct foreign_password taken;
     struct err_detail e = {{0}};
-    if (foreign_take(given, FORMAT, &taken, &e))
+    if (foreign_take(given, &taken, &e))
         fail_msg("%s: %s", given, e.text);
     return taken;
 }
 
-static void refused(const char *given, uint32_t format, const char *cause)
+static void refused(const char *given, const char *cause)
 {
     struct err_detail e = {{0}};
-    if (foreign_check(given, format, &e) != ERR_INVALID || !strstr(e.text, cause))
+    if (foreign_check(given, &e) != ERR_INVALID || !strstr(e.text, cause))
         fail_msg("%s: expected \"%s\", got \"%s\"", given, cause, e.text);
 }
 
@@ -97,10 +94,10 @@ static void test_login(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
-        struct foreign_password stored = take(good[i].hash), again = take(stored.text);
+        struct foreign_password stored = take(good[i]), again = take(stored.text);
         assert_false(stored.plain);
         if (!verifies("a secret", stored.text) || verifies("a secreT", stored.text))
-            fail_msg("%s", good[i].hash);
+            fail_msg("%s", good[i]);
         assert_false(foreign_verify(SLICE_LITERAL("a secret\0"), slice_str(stored.text), USER));
         assert_string_equal(again.text, stored.text); /* an export can be applied */
         /* The first login replaces all but Argon2id. */
@@ -108,26 +105,15 @@ static void test_login(void **state)
     }
 }
 
-static void test_mixed_cluster(void **state)
-{
-    (void)state;
-    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
-        if (good[i].format == 2)
-            assert_int_equal(foreign_check(good[i].hash, 2, NULL), 0);
-        else
-            refused(good[i].hash, 2, "mailctl upgrade finalize");
-    assert_int_equal(foreign_check("{PLAIN.HEX}61", 2, NULL), 0);
-}
-
 /* Argon2 is left out: some of its prefixes are hashes of a usual length. */
 static void test_every_truncation(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
-        for (size_t n = 0; n < strlen(good[i].hash) && !strstr(good[i].hash, "$argon2"); n++) {
+        for (size_t n = 0; n < strlen(good[i]) && !strstr(good[i], "$argon2"); n++) {
             char cut[300];
-            snprintf(cut, sizeof cut, "%.*s", (int)n, good[i].hash);
-            refused(cut, FORMAT, "the password hash is ");
+            snprintf(cut, sizeof cut, "%.*s", (int)n, good[i]);
+            refused(cut, "the password hash is ");
         }
 }
 
@@ -241,7 +227,7 @@ static void test_refused(void **state)
          "this one has 27"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        refused(rows[i][0], FORMAT, rows[i][1]);
+        refused(rows[i][0], rows[i][1]);
         assert_false(foreign_verify(SLICE_LITERAL("a secret"), slice_str(rows[i][0]), USER));
     }
 }
@@ -259,16 +245,16 @@ static void test_plain(void **state)
         assert_true(taken.plain);
         assert_string_equal(taken.text, rows[i][1]);
     }
-    refused("{PLAIN}", FORMAT, "1 to 1024 bytes");
-    refused("{PLAIN.HEX}610062", FORMAT, "NUL");
-    refused("{PLAIN-TRUNC}8-a secret", FORMAT, "only the start of the password");
+    refused("{PLAIN}", "1 to 1024 bytes");
+    refused("{PLAIN.HEX}610062", "NUL");
+    refused("{PLAIN-TRUNC}8-a secret", "only the start of the password");
     assert_false(verifies("a secret", "{PLAIN}a secret"));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_login),
-                                       cmocka_unit_test(test_mixed_cluster),
+
                                        cmocka_unit_test(test_every_truncation),
                                        cmocka_unit_test(test_spellings),
                                        cmocka_unit_test(test_other_passwords),

@@ -102,21 +102,20 @@ static void test_family_excluded(void **state)
     (void)state;
     static const struct {
         const char *routes;
-        bool has_family, ipv4, ipv6; /* the last two: excluded */
+        bool ipv4, ipv6; /* excluded */
     } table[] = {
-        {"", false, false, false},
-        {"* host=relay user=u password=family=ipv4", false, false, false},
-        {"* family=any", true, false, false},
-        {"a family=ipv4", true, false, false},
-        {"* family=ipv4", true, false, true},
-        {"* family=ipv6", true, true, false},
-        {"* family=ipv4; a tls=verify", true, false, false},
-        {"* family=ipv4; a family=ipv6", true, false, false},
-        {"* family=ipv4; a tls=verify family=ipv4; b host=relay; c source=2001:db8::1; d hold=yes", true, false, true},
+        {"", false, false},
+        {"* host=relay user=u password=family=ipv4", false, false},
+        {"* family=any", false, false},
+        {"a family=ipv4", false, false},
+        {"* family=ipv4", false, true},
+        {"* family=ipv6", true, false},
+        {"* family=ipv4; a tls=verify", false, false},
+        {"* family=ipv4; a family=ipv6", false, false},
+        {"* family=ipv4; a tls=verify family=ipv4; b host=relay; c source=2001:db8::1; d hold=yes", false, true},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         struct routes *r = make(table[i].routes, "", "");
-        assert_int_equal(route_any_has_family(r), table[i].has_family);
         assert_int_equal(route_family_is_excluded(r, ROUTE_IPV4), table[i].ipv4);
         assert_int_equal(route_family_is_excluded(r, ROUTE_IPV6), table[i].ipv6);
         routes_free(&r);

@@ -280,12 +280,6 @@ void ldap_config_close(struct ldap_config *config)
     *config = (struct ldap_config){0};
 }
 
-uint32_t ldap_config_format(const struct ldap_config *config)
-{
-    return config->client_cert || config->attributes[LDAP_FIELD_ENABLED] ? STORE_FORMAT_DIRECTORY_STATUS
-                                                                         : STORE_FORMAT_ATTRIBUTES;
-}
-
 static int secret_unseal(struct replication *r, const char *seal_name, const char *sealed, const char *what,
                          struct buf *out, struct err_detail *e)
 {

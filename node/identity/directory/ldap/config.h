@@ -70,9 +70,6 @@ int ldap_config_from_json(const json_t *object, struct ldap_config *config_r, st
 int ldap_config_parse(struct slice stored, struct ldap_config *config_r, struct err_detail *e);
 void ldap_config_close(struct ldap_config *config);
 
-/* The data format from which all nodes understand the configuration. */
-uint32_t ldap_config_format(const struct ldap_config *config);
-
 /* Decrypts the bind password and the client key, unless that is done. Closing wipes them. Errors as secret_open, explained in e. */
 int ldap_config_unseal(struct ldap_config *config, struct replication *r, struct err_detail *e);
 
