@@ -126,8 +126,7 @@ enum write_kind {
     WRITE_COMMAND, /* only for node/mailbox/mailstore/email.h */
 };
 enum { NOTE_VALUE_MAX = 8 * 1024 };
-/* The name of a note that sets the mailbox's special use instead: its value is one byte, an enum special_use.
- * ERR_INVALID until format 3 is active. */
+/* The name of a note that sets the mailbox's special use instead: its value is one byte, an enum special_use. */
 #define NOTE_SPECIAL_USE "specialuse"
 struct write_note {
     struct slice name, value;

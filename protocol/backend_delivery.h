@@ -48,8 +48,7 @@ struct foreign_recipient {
     struct slice alias;   /* of mail without a submitter: the RCPT address that forwards to it */
     struct slice via;     /* the local address that was named and expanded to it; empty: it was named itself */
     bool crossed;         /* as in struct recipient */
-    bool
-        quarantined; /* queued on hold (store/quarantine.h). The write ends with ERR_VERSION if that is not possible yet */
+    bool quarantined;     /* queued on hold (store/quarantine.h) */
 };
 
 /* The recipients of a list that is too long to be looked through at once. */

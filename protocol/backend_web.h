@@ -21,7 +21,6 @@ enum mail_service {
 struct mail_access {
     char host[254];
     uint16_t port[MAIL_SERVICES]; /* 0: not offered */
-    bool has_dav;                 /* the HTTPS port serves calendars and contacts */
 };
 
 struct backend_web_ops {

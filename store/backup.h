@@ -31,8 +31,7 @@
 #include "store/bucket.h"
 #include "store/store.h"
 
-enum { BACKUP_NAME = 32, BACKUP_KEY_SIZE = 32, BACKUP_PATH = 64, STORE_FORMAT_BACKUP_CHECKS = 4 };
-enum { STORE_FORMAT_BACKUP_CHAINS = 5 };
+enum { BACKUP_NAME = 32, BACKUP_KEY_SIZE = 32, BACKUP_PATH = 64 };
 
 struct backup_watch;
 
@@ -104,8 +103,8 @@ struct backup_source {
     int64_t verify_ms;            /* runs read all files once in this time; 0: never */
     bool verify_all;              /* this run reads them all */
     const char *last_point;       /* the newest one that was written to this place; NULL: not known */
-    bool chunked;                 /* store the metadata as chunks that points share. Needs STORE_FORMAT_BACKUP_CHECKS */
-    bool chained;    /* where possible, read and store only the changes. Needs STORE_FORMAT_BACKUP_CHAINS */
+    bool chunked;                 /* store the metadata as chunks that points share */
+    bool chained;                 /* where possible, read and store only the changes */
     int64_t lock_ms; /* bucket only: all objects stay locked for at least this long after the run; 0: no Object Lock */
     bool lock_compliance;
     uint64_t reserve_bytes; /* free space below which it stops, with ERR_NOSPACE: the mail's own disk may be the same */

@@ -67,13 +67,6 @@ enum { BLOB_BLOCK = 64 * 1024 };
 void blob_encode_block(struct blob_encoder *e, struct slice octets);
 struct bytes *blob_encode_end(struct blob_encoder *e, const struct body_hash *hash); /* and e is empty */
 void blob_encode_drop(struct blob_encoder *e);
-/* blob_encode and blob_encode_block write what every release reads. These two are given the cluster's active format, and
- * from STORE_FORMAT_BASE64 on store base64 lines as binary (store/bodies/block.h). */
-enum { STORE_FORMAT_BASE64 = 3 };
-struct bytes *blob_encode_for(const struct body_hash *hash, struct slice body, uint32_t format);
-void blob_encode_block_for(struct blob_encoder *e, struct slice octets, uint32_t format);
-/* For a record from outside the cluster: replaces it if it has blocks that `format` does not allow. A corrupt one stays. */
-void blob_record_downgrade(struct bytes **record, uint32_t format);
 /* Sets its until_ms, which is 0 at first. Nobody else may be reading it. */
 void blob_record_keep(struct bytes *record, int64_t until_ms);
 /* Octets of the body, as its header says; 0: it has none that makes sense. */

@@ -45,8 +45,7 @@ struct token_record {
     int64_t created_ms, expires_ms; /* expires_ms 0: never */
     struct slice created_by;
     struct slice grant;
-    uint64_t
-        maker; /* the account that made it, directly or through another token; or 0. Needs STORE_FORMAT_ADMISSION */
+    uint64_t maker; /* the account that made it, directly or through another token; or 0 */
 };
 
 /* Begins token_record.created_by of a token that is for a program, although a user has made it. Releases before 0.9.0 only show it. */

@@ -11,7 +11,6 @@
 #define KNOWN_SENDERS_ATTRIBUTE "preference.knownSenders"
 
 enum {
-    STORE_FORMAT_PREFERENCES = 5,
     PREFERENCES_MAX = 200,
     PREFERENCE_NAME_MAX = 100,
     PREFERENCES_BYTES_MAX = 256 * 1024, /* of all values */

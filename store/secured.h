@@ -5,8 +5,6 @@
 #include "store/attributes.h"
 #include "store/sieve.h"
 
-enum { STORE_FORMAT_SECURED = 5 };
-
 /* The time, in decimal milliseconds. What the account had before may be a thief's, and must not be brought back. */
 #define SECURED_ATTRIBUTE "secured"
 

@@ -6,8 +6,6 @@
 
 #include "base/subaddress.h"
 
-enum { STORE_FORMAT_DELIMITER = 7 }; /* the setting is refused before */
-
 struct store_view;
 /* The setting's characters, valid until the view closes. */
 struct slice store_delimiters(struct store_view *v);

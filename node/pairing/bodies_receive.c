@@ -218,8 +218,7 @@ static void piece_write(void *arg)
     struct blob_encoder encoder = {0};
     body_hasher_feed(&u->hasher, a->in.in);
     while (a->in.in.n)
-        blob_encode_block_for(&encoder, read_exact(&a->in, a->in.in.n < BLOB_BLOCK ? a->in.in.n : BLOB_BLOCK),
-                              store_format(a->request->services->store));
+        blob_encode_block(&encoder, read_exact(&a->in, a->in.in.n < BLOB_BLOCK ? a->in.in.n : BLOB_BLOCK));
     a->status = blob_draft_write(u->draft, &encoder);
     if (a->status || blob_draft_size(u->draft) < u->body.size)
         return;

@@ -85,7 +85,7 @@ static int record_read(struct services *s, const struct mirror_body *body, struc
         return rc;
     rc = range_append(s, &body->hash, 0, body->size, &text);
     if (rc == 0)
-        *record_r = blob_encode_for(&body->hash, buf_slice(&text), store_format(s->store));
+        *record_r = blob_encode(&body->hash, buf_slice(&text));
     buf_close(&text);
     return rc;
 }

@@ -132,7 +132,7 @@ void setup_thunderbird(struct buf *out, struct slice domain, const struct mail_a
                    all[i].port, all[i].implicit ? "SSL" : "STARTTLS", kind);
     }
     buf_append_str(out, "</emailProvider>\n");
-    if (a->has_dav) {
+    if (a->port[MAIL_HTTPS]) {
         thunderbird_dav(out, "addressBook", "carddav", a);
         thunderbird_dav(out, "calendar", "caldav", a);
     }
@@ -212,7 +212,7 @@ void setup_apple(struct buf *out, const char *address, const struct mail_access 
     apple_server(out, "Incoming", &in, address, a);
     apple_server(out, "Outgoing", &sends, address, a);
     buf_append_str(out, "<key>OutgoingPasswordSameAsIncomingPassword</key>\n<true/>\n</dict>\n");
-    if (a->has_dav) {
+    if (a->port[MAIL_HTTPS]) {
         apple_dav(out, "CalDAV", "com.apple.caldav.account", address, a);
         apple_dav(out, "CardDAV", "com.apple.carddav.account", address, a);
     }
@@ -324,7 +324,7 @@ static void page_settings(struct buf *out, const char *address, const struct mai
     }
     if (sends.port)
         page_server(out, "Outgoing mail, SMTP", a, &sends);
-    if (a->has_dav) {
+    if (a->port[MAIL_HTTPS]) {
         buf_append_str(out, "<tr><th scope=\"row\">Calendars and contacts, CalDAV and CardDAV</th><td>");
         dav_url_put(out, a);
         buf_append_str(out, "</td></tr>\n");

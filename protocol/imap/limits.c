@@ -37,18 +37,10 @@ static bool is(const struct imap *im, const char *command)
     return im->command != NULL && strcmp(im->command->name, command) == 0;
 }
 
-static bool is_narrow(struct imap *im)
-{
-    struct backend_view *v = imap_view(im);
-    bool narrow = v->ops->narrow_limits(v);
-    v->ops->close(v);
-    return narrow;
-}
-
-/* The end of a response to a command that can also reach the account's limit on keywords. Narrow formats have no such limit. */
+/* The end of a response to a command that can also reach the account's limit on keywords. */
 static const char *or_keyword_budget(struct imap *im)
 {
-    return is_narrow(im) ? "" : imap_limit_text(im, ", or %d MB of keywords in an account", ACCOUNT_KEYWORD_MB_MAX);
+    return imap_limit_text(im, ", or %d MB of keywords in an account", ACCOUNT_KEYWORD_MB_MAX);
 }
 
 /* The backend says that it is too much, not of what: where a command can meet two limits, both are named. */
@@ -62,13 +54,12 @@ static const char *too_much(struct imap *im)
     if (is(im, "RENAME"))
         return imap_limit_text(im, "%sMore than %d mailboxes to rename, or %d in an account%s", head,
                                RENAME_MAILBOXES_MAX, ACCOUNT_MAILBOXES_MAX, or_keyword_budget(im));
-    unsigned keywords = is_narrow(im) ? NARROW_KEYWORDS_MAX : KEYWORDS_MAX;
     if (is(im, "STORE"))
-        return imap_limit_text(im, "%sMore than %u keywords in a mailbox%s, remove a keyword from all messages first",
-                               head, keywords, or_keyword_budget(im));
+        return imap_limit_text(im, "%sMore than %d keywords in a mailbox%s, remove a keyword from all messages first",
+                               head, KEYWORDS_MAX, or_keyword_budget(im));
     if (is(im, "SETACL"))
         return imap_over(im, head, ACCOUNT_SHARES_MAX, "users to share with, or accounts shared with that user");
-    return imap_limit_text(im, "%sMore than %u keywords or %d messages in a mailbox%s", head, keywords,
+    return imap_limit_text(im, "%sMore than %d keywords or %d messages in a mailbox%s", head, KEYWORDS_MAX,
                            MESSAGES_IN_MAILBOX_MAX, or_keyword_budget(im));
 }
 
@@ -76,7 +67,7 @@ const char *imap_stored_limit(struct imap *im, int status)
 {
     if (status == ERR_INVALID)
         return imap_limit_text(im, "NO [CANNOT] Mailbox name is invalid, or has more than %d bytes or %d levels",
-                               is_narrow(im) ? NARROW_NAME_OCTETS_MAX : NAME_OCTETS_MAX, NAME_LEVELS_MAX);
+                               NAME_OCTETS_MAX, NAME_LEVELS_MAX);
     if (status == ERR_QUOTA && (is(im, "CREATE") || is(im, "RENAME") || is(im, "SETACL")))
         return imap_over(im, "NO [OVERQUOTA] ", ACCOUNT_NOTE_OCTETS_MAX, "bytes of annotations and ACLs in an account");
     return status == ERR_TOOBIG ? too_much(im) : NULL;

@@ -243,20 +243,6 @@ static const char *special_use_convert(struct imap *im, struct write_note *note,
     return NULL;
 }
 
-/* Whether ERR_INVALID is about the special use, as all other names are valid. */
-static bool only_special_use_invalid(const struct metadata *m)
-{
-    bool any = false;
-    for (unsigned i = 0; i < m->n; i++) {
-        struct slice name = m->entries[i].name;
-        if (slice_eq(name, SLICE_LITERAL(NOTE_SPECIAL_USE)))
-            any = true;
-        else if (name.n > NOTE_NAME_MAX || slice_find(slice_from(name, 1), '/') == name.n - 1)
-            return false;
-    }
-    return any;
-}
-
 static void set_done(struct imap *im, struct imap_write *w)
 {
     switch (w->w.op.status) {
@@ -274,10 +260,7 @@ static void set_done(struct imap *im, struct imap_write *w)
                     MAILBOX_NOTES_MAX, MAILBOX_NOTE_OCTETS_MAX, ACCOUNT_NOTE_OCTETS_MAX);
         break;
     case ERR_INVALID:
-        if (only_special_use_invalid(im->data))
-            imap_finish(im, "NO [USEATTR] Special use cannot be changed until the server's upgrade is finalized");
-        else
-            imap_finish(im, "NO [CANNOT] Entry name is invalid, or has more than %d bytes", NOTE_NAME_MAX);
+        imap_finish(im, "NO [CANNOT] Entry name is invalid, or has more than %d bytes", NOTE_NAME_MAX);
         break;
     case ERR_CONFLICT:
         imap_finish(im, "NO [METADATA NOPRIVATE] Private annotations are not supported on other users' mailboxes");

@@ -20,7 +20,6 @@ static const struct {
     {ERR_INVALID, NULL, NULL},
     {ERR_DENIED, NULL, "Permission denied"},
     {ERR_NOSPACE, "TRYLATER", "The server is out of storage, try again later"},
-    {ERR_VERSION, "TRYLATER", "Sieve is not available until the administrator runs: mailctl upgrade finalize"},
 };
 
 static void unavailable(struct managesieve *m)
@@ -57,12 +56,9 @@ static void finish(struct managesieve *m, int status, const char *reason, const 
 
 bool managesieve_scripts_ready(struct managesieve *m)
 {
-    struct backend *b = m->session.backend;
-    int status = m->sync.op.status ? ERR_UNAVAILABLE : b->sieve->available(b);
-
-    if (status)
-        refuse(m, status, "");
-    return status == 0;
+    if (m->sync.op.status)
+        unavailable(m);
+    return m->sync.op.status == 0;
 }
 
 /* ---- reads ---- */

@@ -5,8 +5,6 @@
 
 #include "base/buf.h"
 
-enum { STORE_FORMAT_VERDICT = 4 }; /* earlier releases cannot read a summary that has one */
-
 /* The numbers are stored. */
 enum verdict_result {
     VERDICT_UNKNOWN,    /* not delivered, or not checked */
@@ -39,7 +37,7 @@ void verdict_header_edited(struct sender_verdict *v, struct slice was, struct sl
 
 /* Unknown if the summary has none, or is damaged. */
 struct sender_verdict verdict_of_summary(struct slice summary);
-/* Replaces the verdict of a valid summary. With an unknown one, every release can read the result. */
+/* Replaces the verdict of a valid summary. An unknown one takes no space. */
 void verdict_summary_set(struct buf *summary, const struct sender_verdict *v);
 
 #endif

@@ -260,9 +260,6 @@ static struct verdict verdict_of(int status)
         return (struct verdict){450, "4.7.1", "Hourly recipient limit exceeded, try again later"};
     case ERR_DENIED: /* the account was stopped a moment ago */
         return (struct verdict){550, "5.7.1", SMTP_STOPPED};
-    case ERR_VERSION:
-        return (struct verdict){451, "4.7.1",
-                                "Suspected spam or looping mail cannot be quarantined now, try again later"};
     default:
         return (struct verdict){451, "4.3.0", "Cannot store mail now, try again later"};
     }

@@ -155,14 +155,11 @@ size_t block_encode_room(size_t n)
     return (size_t)LZ4_compressBound((int)n); /* at least 16 more, which covers HEAD_SIZE */
 }
 
-size_t block_encode(struct slice content, bool base64, uint8_t *out)
+size_t block_encode(struct slice content, uint8_t *out)
 {
     struct layout l;
-    size_t n = 0;
-    if (base64) {
-        runs_find(content, &l, out + HEAD_SIZE);
-        n = l.run_n > 0 ? base64_form_finish(content, &l, out) : 0;
-    }
+    runs_find(content, &l, out + HEAD_SIZE);
+    size_t n = l.run_n > 0 ? base64_form_finish(content, &l, out) : 0;
     return n > 0 ? n : stream_encode(content, out);
 }
 
@@ -227,7 +224,7 @@ static bool base64_form_decode(struct slice stored, uint8_t *out, size_t n)
     return valid;
 }
 
-bool block_is_base64(struct slice stored, size_t n)
+static bool is_base64(struct slice stored, size_t n)
 {
     return stored.n > 0 && stored.n < n && stored.p[0] == MARKER;
 }
@@ -238,6 +235,6 @@ int block_decode(struct slice stored, uint8_t *out, size_t n)
         memcpy(out, stored.p, n);
         return 0;
     }
-    bool valid = block_is_base64(stored, n) ? base64_form_decode(stored, out, n) : lz4_decode(stored, out, n);
+    bool valid = is_base64(stored, n) ? base64_form_decode(stored, out, n) : lz4_decode(stored, out, n);
     return valid ? 0 : ERR_CORRUPT;
 }

@@ -1,7 +1,7 @@
 /* The block codec: how up to BLOB_BLOCK bytes of a body are stored in its record (record.h). Pure; any thread.
  *
- * A stored block that is as long as its content is the content itself. A shorter one is an LZ4 block or, from
- * STORE_FORMAT_BASE64 on, the base64 form. No LZ4 block starts with that form's marker, which would be a match at offset 0 of
+ * A stored block that is as long as its content is the content itself. A shorter one is an LZ4 block or the
+ * base64 form. No LZ4 block starts with that form's marker, which would be a match at offset 0 of
  * the output. Numbers are little-endian.
  *
  *    0  u8   marker, 1
@@ -23,12 +23,9 @@ enum { BLOCK_RATIO_MAX = 255 };
 
 /* The room that block_encode needs for n bytes. */
 size_t block_encode_room(size_t n);
-/* Encodes 1 to BLOB_BLOCK bytes, in the base64 form only if `base64` allows it. Returns the stored length, at most
- * content.n. */
-size_t block_encode(struct slice content, bool base64, uint8_t *out);
+/* Encodes 1 to BLOB_BLOCK bytes. Returns the stored length, at most content.n. */
+size_t block_encode(struct slice content, uint8_t *out);
 /* Decodes untrusted input into exactly n bytes, 1 to BLOB_BLOCK. 0 or ERR_CORRUPT. */
 int block_decode(struct slice stored, uint8_t *out, size_t n);
-/* Does the stored block, of n bytes of content, have the base64 form? */
-bool block_is_base64(struct slice stored, size_t n);
 
 #endif

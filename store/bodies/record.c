@@ -166,14 +166,9 @@ static uint8_t *record_reserve(struct blob_encoder *e, size_t n)
 
 void blob_encode_block(struct blob_encoder *e, struct slice octets)
 {
-    blob_encode_block_for(e, octets, 0);
-}
-
-void blob_encode_block_for(struct blob_encoder *e, struct slice octets, uint32_t format)
-{
     ENSURE(octets.n > 0 && octets.n <= RECORD_BLOCK && e->size % RECORD_BLOCK == 0);
     uint8_t *out = record_reserve(e, block_encode_room(octets.n));
-    struct slice stored = slice_make(out, block_encode(octets, format >= STORE_FORMAT_BASE64, out));
+    struct slice stored = slice_make(out, block_encode(octets, out));
     buf_put_u32(&e->index, (uint32_t)stored.n);
     buf_put_u32(&e->index, (uint32_t)checksum64(stored));
     e->record->n += stored.n;
@@ -209,15 +204,10 @@ void blob_encode_drop(struct blob_encoder *e)
 
 struct bytes *blob_encode(const struct body_hash *hash, struct slice body)
 {
-    return blob_encode_for(hash, body, 0);
-}
-
-struct bytes *blob_encode_for(const struct body_hash *hash, struct slice body, uint32_t format)
-{
     struct blob_encoder e = {0};
     while (body.n) {
         struct slice octets = slice_first(body, RECORD_BLOCK);
-        blob_encode_block_for(&e, octets, format);
+        blob_encode_block(&e, octets);
         body = slice_from(body, octets.n);
     }
     return blob_encode_end(&e, hash);
@@ -326,38 +316,6 @@ int blob_decode_block(struct slice record, uint64_t at, struct bytes **block_r)
 {
     uint64_t size;
     return record_range(record, at, 1, block_r, &size);
-}
-
-static bool has_base64_block(struct slice record, const struct record_header *h, struct slice index)
-{
-    struct slice blocks = slice_from(record, RECORD_HEADER_SIZE);
-    for (uint32_t i = 0; i < record_block_count(h); i++) {
-        if (block_is_base64(slice_first(blocks, entry_stored(index, i)), block_octets(h, i)))
-            return true;
-        blocks = slice_from(blocks, entry_stored(index, i));
-    }
-    return false;
-}
-
-void blob_record_downgrade(struct bytes **record, uint32_t format)
-{
-    struct slice old = bytes_slice(*record), index;
-    struct record_header h;
-    struct blob_encoder e = {0};
-    if (format >= STORE_FORMAT_BASE64 || open_record(old, &h, &index) || !has_base64_block(old, &h, index))
-        return;
-    while (e.size < h.size) {
-        struct bytes *block;
-        if (blob_decode_block(old, e.size, &block)) {
-            blob_encode_drop(&e);
-            return;
-        }
-        blob_encode_block_for(&e, bytes_slice(block), format);
-        bytes_unref(&block);
-    }
-    bytes_unref(record);
-    *record = blob_encode_end(&e, &h.hash);
-    blob_record_keep(*record, h.until_ms);
 }
 
 int blob_decode(struct slice record, bool verify, struct bytes **body_r)

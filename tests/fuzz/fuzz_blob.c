@@ -90,18 +90,6 @@ static void block_any(struct slice in)
     mem_free(out);
 }
 
-/* The base64 form gives the body back, and converts to the record that older releases read. */
-static void with_base64(struct slice body, const struct body_hash *hash, struct slice old)
-{
-    struct bytes *record = blob_encode_for(hash, body, STORE_FORMAT_BASE64);
-    ENSURE(blob_record_verify(bytes_slice(record)) == 0);
-    in_pieces(bytes_slice(record), body);
-    ranged(bytes_slice(record), body);
-    blob_record_downgrade(&record, STORE_FORMAT_BASE64 - 1);
-    ENSURE(slice_eq(bytes_slice(record), old));
-    bytes_unref(&record);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct slice in = slice_make(data, n);
@@ -122,7 +110,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     ENSURE(blob_decode(bytes_slice(record), true, &body) == 0 && slice_eq(bytes_slice(body), in));
     in_pieces(bytes_slice(record), in);
     ranged(bytes_slice(record), in);
-    with_base64(in, &hash, bytes_slice(record));
     bytes_unref(&body);
     bytes_unref(&record);
     return 0;

@@ -99,7 +99,7 @@ static void services_start(void)
     struct err_detail e;
     log_set_level(LOG_ERROR + 1);
     fx_open(&store);
-    fx_format(&store, STORE_FORMAT_DURABLE);
+    fx_format(&store, store_format_newest);
     ENSURE(fx_domain(&store, "local.example", NULL) == 0);
     ENSURE(fx_setting(&store, "check.dmarc_reports", "yes", false) == 0);
     ENSURE(fx_setting(&store, "check.lists", "bl.example key.junk.example=127.0.0.[2..4]:junk:name", false) == 0);

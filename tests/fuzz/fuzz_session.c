@@ -377,8 +377,6 @@ static void mailbox_direct(struct connection *c, struct slice name, uint32_t a, 
         fb->piece_max = a;
     else if (named(name, "tight"))
         fb->tight = !fb->tight;
-    else if (named(name, "narrow"))
-        fb->narrow_limits = true;
 }
 
 static void delivery_direct(struct run *r, struct slice name, uint32_t a, uint32_t b)
@@ -406,7 +404,6 @@ static void delivery_direct(struct run *r, struct slice name, uint32_t a, uint32
         for (unsigned i = 0; i < MAIL_SERVICES; i++)
             fb->access.port[i] = b >> i & 1 ? (uint16_t)(100 + i) : 0;
         fb->access.port[MAIL_HTTPS] = (uint16_t)a;
-        fb->access.has_dav = b >> MAIL_SERVICES & 1;
     }
 }
 

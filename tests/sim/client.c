@@ -162,10 +162,9 @@ static struct blob_draft *draft_make(struct client *c, const struct body_hash *h
     if (!sim_chance(200000) || blob_decode(bytes_slice(record), false, &body))
         return NULL;
     struct blob_draft *d = blob_draft_new(c->node->blobs);
-    uint32_t format = check_format();
     *ahead_r = sim_chance(800000) ? replication_body_ahead(c->node->r, d) : NULL;
     for (struct slice in = bytes_slice(body); in.n > 0 && !err; in = slice_from(in, BLOB_BLOCK)) {
-        blob_encode_block_for(&e, slice_first(in, BLOB_BLOCK), format);
+        blob_encode_block(&e, slice_first(in, BLOB_BLOCK));
         err = blob_draft_write(d, &e);
         if (*ahead_r)
             replication_body_grew(*ahead_r);

@@ -157,7 +157,7 @@ static void body_make(struct client_body *p)
     uint64_t serial = serial_draw();
     size_t n = sent[serial % BODIES_KNOWN].size;
     p->hash = sent[serial % BODIES_KNOWN].hash = check_body_make(serial, n, &body);
-    p->record = blob_encode_for(&p->hash, bytes_slice(body), check_format());
+    p->record = blob_encode(&p->hash, bytes_slice(body));
     bytes_unref(&body);
     p->ahead = false;
     merlion__body__init(&p->body);

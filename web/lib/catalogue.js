@@ -155,7 +155,6 @@ const SHELL = {
   "Notifications are on": "通知已开启",
   "The browser does not allow notifications from this site. Allow them in its settings.": "浏览器不允许此网站发送通知，请在浏览器设置中允许。",
   "General": "常规",
-  "These choices apply in this browser.": "这些设置仅适用于当前浏览器。",
   "Appearance": "外观",
   "Language": "语言",
   "As the browser": "跟随浏览器",

@@ -2,7 +2,7 @@
 
 import { t } from "../lib/i18n.js";
 import { emit } from "./events.js";
-import { call, checkSet, jmapSession, ownAccount, request, resultOf } from "./jmap.js";
+import { call, checkSet, ownAccount, request, resultOf } from "./jmap.js";
 
 /** The roles in the order of the folder list, with the names under which missing mailboxes are created. */
 const ROLES = { inbox: "Inbox", flagged: "Flagged", drafts: "Drafts", sent: "Sent", archive: "Archive", junk: "Junk", trash: "Trash" };
@@ -113,12 +113,9 @@ export async function ensureMailbox(accountId, role) {
   return mailboxByRole(accountId, role)?.id ?? "";
 }
 
-/**
- * @param {string} accountId
- * @returns {boolean} false also until an upgrade is finalized
- */
+/** @param {string} accountId */
 export function canSnooze(accountId) {
-  return accountId === ownAccount() && "https://merlion.invalid/jmap/snooze" in jmapSession().capabilities;
+  return accountId === ownAccount();
 }
 
 /**

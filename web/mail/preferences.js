@@ -4,9 +4,8 @@ import { session } from "../lib/api.js";
 import { showWarning } from "../lib/components.js";
 import { languageFor, t } from "../lib/i18n.js";
 import { emit, on } from "./events.js";
-import { call, isTransient, jmapSession } from "./jmap.js";
+import { call, isTransient } from "./jmap.js";
 
-const CAPABILITY = "https://merlion.invalid/jmap/preferences";
 /** The browser keeps a copy of these for the sign-in page. */
 const BEFORE_LOGIN = ["language", "theme"];
 const LOGOUT_WAIT_MS = 2000; // what is not sent by then waits for the next login
@@ -56,11 +55,6 @@ function unsentNames(prefix) {
 /** @returns {boolean} whether the language is known before the next login */
 export function isLanguageKept() {
   return !memory.has("mail/language");
-}
-
-/** @returns {boolean} false until an upgrade is finalized */
-export function preferencesAreShared() {
-  return CAPABILITY in jmapSession().capabilities;
 }
 
 /**
@@ -169,7 +163,7 @@ export function followPreferences(signal) {
   let queue = Promise.resolve();
   /** @param {() => Promise<void>} task runs after the earlier ones, so that no old value overtakes a new one */
   function enqueue(task) {
-    const done = queue.then(() => preferencesAreShared() ? task() : undefined);
+    const done = queue.then(task);
     queue = done.catch(() => {});
     return done;
   }

@@ -4,7 +4,7 @@
 import { SUMMARY, email, omittedCount, readCurrent, remember, thread } from "./cache.js";
 import { call, getEmails, request, resultOf } from "./jmap.js";
 import { showsSnoozes, sortOf } from "./order.js";
-import { sampling } from "./threads.js";
+import { SAMPLING } from "./threads.js";
 
 /**
  * @typedef {object} Source
@@ -68,7 +68,7 @@ export class Query {
     /** @type {Jmap.Call<"Thread/get" | "SearchSnippet/get">[]} */
     const further = [];
     if (collapsed)
-      further.push(["Thread/get", { accountId, "#ids": resultOf(1, "Email/get", "/list/*/threadId"), ...sampling() }]);
+      further.push(["Thread/get", { accountId, "#ids": resultOf(1, "Email/get", "/list/*/threadId"), ...SAMPLING }]);
     else if (isSearch)
       further.push(["SearchSnippet/get", { accountId, filter, "#emailIds": found }]);
     const result = await readCurrent(async () => {

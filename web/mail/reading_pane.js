@@ -9,7 +9,7 @@ import { icon, iconButton } from "./icons.js";
 import { call, getEmails } from "./jmap.js";
 import { coalesced } from "./live.js";
 import { reader } from "./parts.js";
-import { sampling } from "./threads.js";
+import { SAMPLING } from "./threads.js";
 import { commandsFor, showCommands } from "./toolbar.js";
 
 /** @typedef {import("./read/reader.js").Target & {isResult?: boolean}} Target isResult: of a search, whose commands apply only to it */
@@ -22,7 +22,7 @@ import { commandsFor, showCommands } from "./toolbar.js";
 async function refresh({ accountId, emailId, conversation }, signal) {
   remember(accountId, await readCurrent(async () => {
     const threadId = (email(accountId, emailId) ?? (await getEmails(accountId, [emailId], ["threadId"], signal))[0])?.threadId;
-    const threads = conversation && threadId ? (await call("Thread/get", { accountId, ids: [threadId], ...sampling() }, { signal })).list : [];
+    const threads = conversation && threadId ? (await call("Thread/get", { accountId, ids: [threadId], ...SAMPLING }, { signal })).list : [];
     return { threads, emails: await getEmails(accountId, threads[0]?.emailIds ?? [emailId], SUMMARY, signal) };
   }));
 }

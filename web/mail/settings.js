@@ -14,7 +14,7 @@ import { lastRoutes } from "./frame.js";
 import { showShortcuts } from "./help.js";
 import { applyNotifications, notificationsAreOn, pushKey } from "./notifications.js";
 import { composer } from "./parts.js";
-import { preferencesAreShared, publishLanguage, setPreference } from "./preferences.js";
+import { publishLanguage, setPreference } from "./preferences.js";
 
 /** @returns {HTMLElement} */
 function notificationChoice() {
@@ -32,15 +32,11 @@ function notificationChoice() {
   return element;
 }
 
-function scope() {
-  return preferencesAreShared() ? t("These choices apply in every browser in which you sign in.") : t("These choices apply in this browser.");
-}
-
 /** @type {import("../lib/shell.js").Screen} */
 const generalScreen = {
   id: "settings",
   title: t("General"),
-  render: () => page({ title: t("General"), description: scope() },
+  render: () => page({ title: t("General"), description: t("These choices apply in every browser in which you sign in.") },
     card({ title: t("Appearance") },
       choice({ name: "language", type: "select", label: t("Language"), value: "",
         options: [["", t("As the browser")], ["en", "English"], ["zh-Hans", "简体中文"]] }, () => {

@@ -2,15 +2,10 @@
 // That decides what its row shows and which commands apply. The other Emails are listed when they are read or changed.
 
 import { settled } from "./cache.js";
-import { call, jmapSession } from "./jmap.js";
+import { call } from "./jmap.js";
 
-const CAPABILITY = "https://merlion.invalid/jmap/threads";
-const SAMPLE = 20;
-
-/** @returns {{sample?: number, properties?: (keyof Jmap.Thread)[]}} arguments of Thread/get; none until an upgrade is finalized */
-export function sampling() {
-  return CAPABILITY in jmapSession().capabilities ? { sample: SAMPLE, properties: ["emailIds", "totalEmails"] } : {};
-}
+/** @type {{sample: number, properties: (keyof Jmap.Thread)[]}} arguments of Thread/get */
+export const SAMPLING = { sample: 20, properties: ["emailIds", "totalEmails"] };
 
 /**
  * @param {string} accountId

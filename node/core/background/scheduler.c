@@ -31,14 +31,13 @@ static bool has_space(const struct replication_now *now)
 /* What the job waits for, or NULL. */
 static const char *obstacle_of(const struct entry *e, const struct replication_now *now)
 {
-    const struct services *s = e->job.services;
     const struct {
         unsigned need;
         bool holds;
         const char *text;
     } conditions[] = {
         {~0U, e->all->replication != NULL, "membership"},
-        {NEEDS_MAINTENANCE, !s->maintenance_off, "maintenance = yes"},
+        {NEEDS_MAINTENANCE, !e->job.services->maintenance_off, "maintenance = yes"},
         {NEEDS_LEADER, now->is_leader, "leadership"},
         {NEEDS_WRITABLE, now->writable, "a quorum"},
         {NEEDS_CLOCK, now->clock_known, "the cluster's time"},
@@ -48,7 +47,7 @@ static const char *obstacle_of(const struct entry *e, const struct replication_n
     for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++)
         if ((e->row.needs & conditions[i].need) && !conditions[i].holds)
             return conditions[i].text;
-    return e->row.format && store_format(s->store) < e->row.format ? "upgrade finalize" : NULL;
+    return NULL;
 }
 
 void background_progress(struct background_job *job)

@@ -34,7 +34,6 @@ struct background_row {
     unsigned needs;
     struct background_calls calls;
     void *state;         /* NULL, on a loop: the argument of background_poll */
-    uint32_t format;     /* the oldest data format in which it runs */
     unsigned patience_s; /* it is overdue after so long without progress; 0: BACKGROUND_PATIENCE_S */
     bool is_off;         /* by the configuration; none of its calls is made */
     bool starts_soon;    /* on a thread: the first rest is one second */

@@ -12,19 +12,13 @@
 static const char setting[] = "backup.last";          /* milliseconds since the epoch, in decimal */
 static const char modseq_setting[] = "backup.modseq"; /* backup_start.modseq of that backup, in decimal */
 
-uint64_t backup_pairings(struct store_view *v)
-{
-    return store_view_format(v) >= STORE_FORMAT_BACKUP_START ? store_pairings_checksum(v) : 0;
-}
-
 struct backup_start backup_start_read(const struct services *s)
 {
     struct backup_start start = {0};
     struct store_view *v;
     if (store_view_open(s->store, &v))
         return start;
-    if (store_view_format(v) >= STORE_FORMAT_BACKUP_START)
-        start = (struct backup_start){store_modseq_at(v, store_view_index(v)), backup_pairings(v)};
+    start = (struct backup_start){store_modseq_at(v, store_view_index(v)), store_pairings_checksum(v)};
     store_view_close(&v);
     return start;
 }
@@ -51,7 +45,7 @@ bool backup_is_in_use(struct store_view *v)
            (store_setting_get(v, SLICE_LITERAL(BACKUP_BUCKET), &bucket) == 0 && bucket.n > 0);
 }
 
-/* Earlier formats record only when a backup has ended, although it may have begun before the change. */
+/* A record from before format 6 says only when the backup ended, although it may have begun before the change. */
 bool backup_has_change(struct store_view *v, uint64_t modseq, int64_t time_ms)
 {
     uint64_t n;

@@ -6,15 +6,12 @@
 #include "node/core/runtime/metrics.h"
 #include "node/core/runtime/services.h"
 
-enum { STORE_FORMAT_BACKUP_START = 6 };
-
-/* What a backup that starts now will contain. All zero before that format. */
+/* What a backup that starts now will contain. */
 struct backup_start {
     uint64_t modseq;   /* at least the changes up to this one */
     uint64_t pairings; /* store_pairings_checksum */
 };
 struct backup_start backup_start_read(const struct services *s);
-uint64_t backup_pairings(struct store_view *v); /* its second member */
 
 /* Records that a backup has just been completed. Blocks; needs a quorum. */
 int backup_age_reset(struct services *s, const struct backup_start *start, struct err_detail *e);

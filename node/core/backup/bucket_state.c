@@ -4,6 +4,7 @@
 #include "node/core/backup/age.h"
 #include "node/core/cluster/writes.h"
 #include "node/core/settings/settings.h"
+#include "store/ownership.h"
 #include "store/tiering.h"
 
 #include <stdio.h>
@@ -42,7 +43,7 @@ static int64_t time_after(int64_t last_ms, int64_t every_ms, int64_t first_ms)
 /* A restore knows of a pairing only if some restore point has it. */
 static bool lacks_pairing(struct store_view *v)
 {
-    const uint64_t pairings = backup_pairings(v);
+    const uint64_t pairings = store_pairings_checksum(v);
     uint64_t known;
     return pairings && (slice_u64(value_of(v, BACKUP_PAIRINGS), UINT64_MAX, &known) || known != pairings);
 }

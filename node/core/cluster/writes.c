@@ -92,7 +92,6 @@ void write_body(struct services *s, struct waiter *w, struct write_body *b, uint
 {
     if (voters && b->put.voters == voters)
         return;
-    blob_record_downgrade(&b->record, store_format(s->store)); /* a backup may be of a cluster with a newer format */
     b->waiter = w;
     b->put.task.run = put_back;
     b->put.home = &w->home;

@@ -121,9 +121,8 @@ int zones_setting_check(struct store_view *v, const char *name, struct slice val
     bool two = slice_eq(value, SLICE_LITERAL("2"));
     if (!two && !slice_eq(value, SLICE_LITERAL("1")) && !slice_eq(value, SLICE_LITERAL("auto")))
         return err_set(e, ERR_INVALID, "%s: expected auto, 1 or 2", name);
-    int rc = setting_format_check(v, name, STORE_FORMAT_ZONES, e);
-    if (rc != 0 || !two)
-        return rc;
+    if (!two)
+        return 0;
     store_member_each(v, member_zone_take, &search);
     if (search.all.n >= 2)
         return 0;
@@ -133,11 +132,11 @@ int zones_setting_check(struct store_view *v, const char *name, struct slice val
                    name);
 }
 
-int zones_degrade_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int zones_degrade_setting_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     uint64_t seconds;
     if (slice_u64(value, ZONES_DEGRADE_MAX_S, &seconds) != 0)
         return err_set(e, ERR_INVALID, "%s: expected a number from 0 to %d (seconds; 0 means never)", name,
                        ZONES_DEGRADE_MAX_S);
-    return setting_format_check(v, name, STORE_FORMAT_ZONES, e);
+    return 0;
 }

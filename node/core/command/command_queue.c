@@ -77,18 +77,6 @@ static void legs_pack(struct arena *a, const struct foreign_recipient *recipient
     }
 }
 
-void command_enqueue_downgrade(Merlion__Enqueue *e, uint32_t format)
-{
-    for (size_t i = 0; format < STORE_FORMAT_VIA && i < e->n_legs; i++)
-        for (size_t k = 0; k < e->legs[i]->n_recipients; k++) {
-            Merlion__QueueRecipient *r = e->legs[i]->recipients[k];
-            r->via[0] = 0;
-            r->crossed = false;
-            if (format < STORE_FORMAT_DURABLE)
-                r->alias[0] = 0;
-        }
-}
-
 void command_lease_set(struct arena *a, Merlion__Enqueue *e, uint64_t node, uint64_t boot, int64_t until_ms)
 {
     e->lease = arena_alloc(a, sizeof *e->lease);

@@ -8,9 +8,7 @@
 
 /* Of a WRITE_DELIVER with foreign recipients. The caller sets expires_ms. */
 Merlion__Enqueue *command_enqueue_pack(struct arena *a, const struct write *w);
-/* Removes the fields of the recipients that this format does not have. */
-void command_enqueue_downgrade(Merlion__Enqueue *e, uint32_t format);
-/* Deliver.waiting, from STORE_FORMAT_WAITING on. named: how the sender named each account, or one entry for all. Without any, the
+/* Deliver.waiting. named: how the sender named each account, or one entry for all. Without any, the
  * message is a notice. */
 Merlion__Waiting *command_waiting_pack(struct arena *a, const struct write *w, const struct foreign_recipient *named,
                                        size_t n, int64_t expires_ms);

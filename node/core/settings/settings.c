@@ -63,12 +63,3 @@ uint64_t setting_number(struct store_view *v, enum setting_id id, uint64_t max)
     uint64_t n;
     return slice_u64(setting_value(v, id), max, &n) == 0 ? n : setting_default_number(id);
 }
-
-int setting_format_check(struct store_view *v, const char *name, uint32_t format, struct err_detail *e)
-{
-    if (format == 0 || store_view_format(v) >= format)
-        return 0;
-    return err_set(e, ERR_INVALID,
-                   "%s requires a finalized upgrade, because earlier releases would ignore it: see mailctl upgrade",
-                   name);
-}

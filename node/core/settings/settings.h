@@ -15,9 +15,6 @@ enum setting_id {
 /* Returns 0, or ERR_INVALID with the reason in e. The value is not empty: an empty value removes a setting. */
 typedef int setting_validator(struct store_view *v, const char *name, struct slice value, struct err_detail *e);
 
-/* For a validator: ERR_INVALID until that data format is active. */
-int setting_format_check(struct store_view *v, const char *name, uint32_t format, struct err_detail *e);
-
 const char *setting_name(enum setting_id id);
 /* Returns false if no setting has this name. */
 bool setting_lookup(struct slice name, enum setting_id *id_r);

@@ -23,10 +23,8 @@ static inline uint64_t audit_detail_key(uint64_t key)
     return key * UINT64_C(0x9e3779b97f4a7c15);
 }
 
-/* The detail of a change of a setting is the salt, "previous", the setting's name and the value that it had. Earlier releases would
- * show that as the command. */
-enum { STORE_FORMAT_PREVIOUS_VALUES = 6 };
-/* Does nothing if the value is too long for a record. */
+/* The detail of a change of a setting is the salt, "previous", the setting's name and the value that it had.
+ * Does nothing if the value is too long for a record. */
 void audit_previous_add(Merlion__AuditEvent *e, struct arena *a, const char *setting, struct slice value);
 /* False: the record is not of a successful change of that setting, or lacks the value. */
 bool audit_previous_read(const struct audit_record *r, const char *setting, struct slice *value_r);

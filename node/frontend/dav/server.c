@@ -250,9 +250,6 @@ struct dav_server *dav_server_new(const struct session_limits *limits, struct me
     struct dav_server *s = mem_zalloc(sizeof *s);
     s->frontend = (struct request_frontend){
         .protocol = "dav",
-        .format = STORE_FORMAT_DAV,
-        .unfinalized_text =
-            "calendars and contacts are available once the operator has finalized the upgrade of the cluster",
         .turned_off_text = "DAV is turned off for this user or this app password, or the domain is suspended",
         .views = lanes_new(VIEWS_MAX),
         .limits = limits,

@@ -21,6 +21,8 @@ bool jmap_mailbox_query_affected(struct jmap_call *c, const struct jmap_query *q
 
 /* ---- mailbox_set.c ---- */
 
+enum { JMAP_MAILBOX_NAME_MAX = 255 }; /* maxSizeMailboxName: bytes of one level of the name */
+
 extern const struct jmap_field jmap_mailbox_set_args[];
 void jmap_mailbox_create(struct jmap_call *c, struct jmap_change *change);
 void jmap_mailbox_update(struct jmap_call *c, struct jmap_change *change);

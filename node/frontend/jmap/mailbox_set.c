@@ -62,7 +62,7 @@ static bool command_name(struct edit *e, struct slice path, struct slice *name_r
 static bool name_read(struct edit *e, struct slice *name_r)
 {
     struct slice given = jmap_slice(value_of(e, "name"));
-    if (given.n == 0 || given.n > NARROW_NAME_OCTETS_MAX || imap_pattern_read(&e->arena, true, given, name_r) != 0)
+    if (given.n == 0 || given.n > JMAP_MAILBOX_NAME_MAX || imap_pattern_read(&e->arena, true, given, name_r) != 0)
         return jmap_refuse_property(e->change, "name", "the name is empty, or longer than maxSizeMailboxName");
     if (slice_find(*name_r, '/') < name_r->n || slice_find(*name_r, 0) < name_r->n)
         return jmap_refuse_property(e->change, "name", "a name cannot contain a slash or a control character");

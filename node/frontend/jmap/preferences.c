@@ -89,10 +89,6 @@ void jmap_preferences_set(struct jmap_call *c)
     static const struct jmap_field arguments[] = {{"values", JMAP_OBJECT, JMAP_REQUIRED, NULL}, {0}};
     Merlion__Command command;
     Merlion__AttributesSet *set = attributes_command(&c->arena, &command);
-    if (store_view_format(jmap_view(c)) < STORE_FORMAT_PREFERENCES) {
-        jmap_fail(c, "forbidden", "preferences are stored once the operator has finalized the upgrade of the cluster");
-        return;
-    }
     if (!jmap_args_check(c, arguments, NULL) || !changes_add(c, set, jmap_arg(c, "values")))
         return;
     int status = set->n_changes ? jmap_propose(c, &command) : 0;

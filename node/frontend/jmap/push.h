@@ -12,7 +12,7 @@
 
 #include <uv.h>
 
-enum { JMAP_PUSH_URL_MAX = 2048, STORE_FORMAT_VAPID = 5 };
+enum { JMAP_PUSH_URL_MAX = 2048 };
 
 /* ---- push_url.c. Pure ---- */
 

@@ -20,7 +20,7 @@ uint64_t push_vapid_key_id(const struct services *s)
 
 bool push_vapid_is_offered(struct store_view *v)
 {
-    return store_view_format(v) >= STORE_FORMAT_VAPID && setting_equals(v, SETTING_JMAP_PUSH, "yes");
+    return setting_equals(v, SETTING_JMAP_PUSH, "yes");
 }
 
 json_t *push_vapid_describe(const struct services *s)

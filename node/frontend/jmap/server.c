@@ -156,8 +156,6 @@ struct jmap_server *jmap_server_new(const struct session_limits *limits, struct 
     struct jmap_server *s = mem_zalloc(sizeof *s);
     s->frontend = (struct request_frontend){
         .protocol = JMAP_PROTOCOL,
-        .format = STORE_FORMAT_EMAIL,
-        .unfinalized_text = "JMAP is available once the operator has finalized the upgrade of the cluster",
         .turned_off_text = "JMAP is turned off for this user or this app password, or the domain is suspended",
         .stream_path = JMAP_EVENTS_PATH,
         .views = lanes_new(VIEWS_MAX),

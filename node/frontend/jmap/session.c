@@ -1,6 +1,7 @@
 /* The Session resource (RFC 8620 section 2), and the capabilities that it lists. On the request's coroutine. */
 #include "base/percent.h"
 #include "node/frontend/jmap/internal.h"
+#include "node/frontend/jmap/mailbox.h"
 #include "node/frontend/jmap/push.h"
 #include "protocol/jmap/compose.h"
 #include "protocol/jmap/query.h"
@@ -53,7 +54,7 @@ static bool may_create_top_level(struct jmap_context *x, uint64_t account)
 static json_t *mail_describe(struct jmap_context *x, uint64_t account)
 {
     return json_pack("{s:i, s:i, s:i, s:I, s:o, s:b}", "maxMailboxesPerEmail", EMAIL_MAILBOXES_MAX, "maxMailboxDepth",
-                     NAME_LEVELS_MAX, "maxSizeMailboxName", NARROW_NAME_OCTETS_MAX, "maxSizeAttachmentsPerEmail",
+                     NAME_LEVELS_MAX, "maxSizeMailboxName", JMAP_MAILBOX_NAME_MAX, "maxSizeAttachmentsPerEmail",
                      (json_int_t)jmap_attachments_max(x->server->frontend.limits->message_max), "emailQuerySortOptions",
                      email_sorts(), "mayCreateTopLevelMailbox", may_create_top_level(x, account));
 }
@@ -80,28 +81,25 @@ static const struct capability {
     /* The values in `capabilities` and in `accountCapabilities`. NULL: an empty object. */
     json_t *(*describe)(struct jmap_context *x);
     json_t *(*describe_account)(struct jmap_context *x, uint64_t account);
-    /* It is advertised from this format on: a node of an earlier release refuses every request that names it. */
-    unsigned format;
     bool is_shared;
 } capabilities[JMAP_CAPABILITIES] = {
-    [JMAP_CORE] = {"urn:ietf:params:jmap:core", core_describe, NULL, 0, true},
-    [JMAP_MAIL] = {"urn:ietf:params:jmap:mail", NULL, mail_describe, 0, true},
-    [JMAP_SUBMISSION] = {"urn:ietf:params:jmap:submission", NULL, submission_describe, 0, false},
-    [JMAP_VACATION] = {"urn:ietf:params:jmap:vacationresponse", NULL, NULL, 0, false},
-    [JMAP_QUOTA] = {"urn:ietf:params:jmap:quota", NULL, NULL, 0, false},
-    [JMAP_PRINCIPALS] = {"urn:ietf:params:jmap:principals", NULL, principals_describe, 0, false},
-    [JMAP_UNSUBSCRIBE] = {"https://merlion.invalid/jmap/unsubscribe", NULL, NULL, 0, true},
-    [JMAP_VERDICT] = {"https://merlion.invalid/jmap/verdict", NULL, NULL, 0, true},
-    [JMAP_SNOOZE] = {"https://merlion.invalid/jmap/snooze", NULL, NULL, 5, false},
-    [JMAP_THREADS] = {"https://merlion.invalid/jmap/threads", NULL, NULL, 5, true},
-    [JMAP_PREFERENCES] = {"https://merlion.invalid/jmap/preferences", NULL, NULL, STORE_FORMAT_PREFERENCES, false},
-    [JMAP_VAPID] = {"urn:ietf:params:jmap:webpush-vapid", vapid_describe, NULL, STORE_FORMAT_VAPID, false},
+    [JMAP_CORE] = {"urn:ietf:params:jmap:core", core_describe, NULL, true},
+    [JMAP_MAIL] = {"urn:ietf:params:jmap:mail", NULL, mail_describe, true},
+    [JMAP_SUBMISSION] = {"urn:ietf:params:jmap:submission", NULL, submission_describe, false},
+    [JMAP_VACATION] = {"urn:ietf:params:jmap:vacationresponse", NULL, NULL, false},
+    [JMAP_QUOTA] = {"urn:ietf:params:jmap:quota", NULL, NULL, false},
+    [JMAP_PRINCIPALS] = {"urn:ietf:params:jmap:principals", NULL, principals_describe, false},
+    [JMAP_UNSUBSCRIBE] = {"https://merlion.invalid/jmap/unsubscribe", NULL, NULL, true},
+    [JMAP_VERDICT] = {"https://merlion.invalid/jmap/verdict", NULL, NULL, true},
+    [JMAP_SNOOZE] = {"https://merlion.invalid/jmap/snooze", NULL, NULL, false},
+    [JMAP_THREADS] = {"https://merlion.invalid/jmap/threads", NULL, NULL, true},
+    [JMAP_PREFERENCES] = {"https://merlion.invalid/jmap/preferences", NULL, NULL, false},
+    [JMAP_VAPID] = {"urn:ietf:params:jmap:webpush-vapid", vapid_describe, NULL, false},
 };
 
 static bool is_advertised(struct jmap_context *x, const struct capability *c)
 {
-    return store_view_format(x->request.view) >= c->format &&
-           (c != &capabilities[JMAP_VAPID] || push_vapid_is_offered(x->request.view));
+    return c != &capabilities[JMAP_VAPID] || push_vapid_is_offered(x->request.view);
 }
 
 enum jmap_capability jmap_capability_find(const char *urn)
@@ -141,7 +139,6 @@ json_t *jmap_session_state(struct jmap_context *x)
     buf_put_u64(&text, x->request.credential.account);
     buf_put_bytes(&text, slice_str(x->request.address));
     buf_append_str(&text, MERLION_VERSION);
-    buf_put_u32(&text, store_view_format(x->request.view));
     buf_put_u64(&text, x->server->frontend.limits->message_max);
     buf_put_u64(&text, push_vapid_is_offered(x->request.view) ? push_vapid_key_id(x->request.worker->services) : 0);
     store_share_each(x->request.view, x->request.credential.account, NULL, share_digest,

@@ -29,8 +29,6 @@ Merlion__EmailSnooze *jmap_snooze_parse(struct jmap_call *c, struct jmap_change 
     merlion__email_snooze__init(snooze);
     if (!jmap_is_using(c, JMAP_SNOOZE))
         jmap_refuse_property(change, "snooze", "`using` lacks the capability of snooze");
-    else if (store_view_format(jmap_view(c)) < STORE_FORMAT_SNOOZE)
-        jmap_refuse_property(change, "snooze", "mail cannot be snoozed until the server's upgrade is finalized");
     else if (!json_is_null(value) && !value_parse(c, value, snooze))
         jmap_refuse_property(change, "snooze", "a snooze has `until`, a UTCDate after 1970, and `mailboxId`");
     return change->error ? NULL : snooze;

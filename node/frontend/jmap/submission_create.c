@@ -195,18 +195,6 @@ static Merlion__Enqueue *enqueue_pack(struct creation *k)
     return q;
 }
 
-/* Stands in for the state machine's check until the format has it. */
-static bool is_over_quota(struct jmap_call *c)
-{
-    struct store_view *v = jmap_view(c);
-    struct store_account account;
-    if (store_view_format(v) >= STORE_FORMAT_SCHEDULED || store_account_get(v, jmap_user(c), &account) != 0)
-        return false;
-    uint64_t delayed = store_delayed_bytes(v, account.id);
-    account.used_bytes += delayed;
-    return delayed > 0 && !store_account_has_room(v, &account);
-}
-
 static uint64_t enqueue(struct creation *k)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
@@ -219,7 +207,7 @@ static uint64_t enqueue(struct creation *k)
     delay.enqueue->expires_ms = delay.release_ms + queue_lifetime_ms(jmap_services(k->call)->queue);
     command.op_case = MERLION__COMMAND__OP_SUBMISSION_DELAY;
     command.submission_delay = &delay;
-    int status = is_over_quota(k->call) ? ERR_QUOTA : jmap_write(k->call, &w);
+    int status = jmap_write(k->call, &w);
     if (status == ERR_QUOTA)
         jmap_refuse(k->change, "overQuota", "the quota is used up, or too many messages are waiting to be sent later");
     if (!jmap_refuse_status(k->call, k->change, status))

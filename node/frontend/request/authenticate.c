@@ -245,11 +245,6 @@ static bool cookie_check(struct user_request *q)
 
 /* ---- all kinds ---- */
 
-static bool format_is_active(const struct user_request *q)
-{
-    return store_format(q->worker->services->store) >= q->frontend->format;
-}
-
 static void read_only_decide(struct user_request *q, bool has_secret)
 {
     const struct services *s = q->worker->services;
@@ -262,8 +257,6 @@ bool request_authenticate(struct user_request *q)
 {
     struct slice field = http_call_header(q->http, "Authorization"), scheme = slice_word(&field);
     read_only_decide(q, slice_ieq(scheme, SLICE_LITERAL("Basic")) || slice_ieq(scheme, SLICE_LITERAL("Bearer")));
-    if (!format_is_active(q) && !(barrier_pass(q) && format_is_active(q)))
-        return refuse(q, 503, q->frontend->unfinalized_text);
     if (slice_ieq(scheme, SLICE_LITERAL("Basic")))
         return basic_check(q, slice_trim(field));
     if (slice_ieq(scheme, SLICE_LITERAL("Bearer")))

@@ -18,8 +18,7 @@ struct user_request;
 /* What differs between the protocols. Any thread. */
 struct request_frontend {
     const char *protocol; /* as in login_protocols */
-    uint32_t format;      /* the first data format that has it */
-    const char *unfinalized_text, *turned_off_text;
+    const char *turned_off_text;
     const char *stream_path; /* optional: a request for it stays open for hours */
     struct lanes *views;     /* one lane, which bounds the views that requests keep open */
     _Atomic(const struct session_limits *) limits;

@@ -91,12 +91,6 @@ bool plan_is_full(const struct scheduler *s);
 void plan_job_add(struct scheduler *s, struct schedule_job *job);
 /* Closes the view. ERR_CONFLICT: plan again. */
 int plan_commit(struct scheduler *s);
-/* Whether all nodes know records, notices and reviews. */
-static inline bool has_records(const struct scheduler *s)
-{
-    return store_view_format(s->view) >= STORE_FORMAT_MEETINGS;
-}
-
 /* ---- copies.c: an account's copy of a meeting ---- */
 
 struct copy {

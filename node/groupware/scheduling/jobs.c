@@ -276,7 +276,7 @@ static double jobs_gauge(void *arg)
     unsigned n = 0;
     if (store_view_open(services->store, &v) != 0)
         return 0;
-    while (store_view_format(v) >= STORE_FORMAT_DAV && store_schedule_job_next(v, stored.id + 1, &stored) == 0)
+    while (store_schedule_job_next(v, stored.id + 1, &stored) == 0)
         n++;
     store_view_close(&v);
     return n;

@@ -101,8 +101,7 @@ static void list_run(struct scheduler *s)
 json_t *leaver_meetings_list(struct services *services, uint64_t account, bool is_room)
 {
     struct listing l = {.walk = {.account = account, .is_room = is_room}, .rows = json_array()};
-    if (store_format(services->store) < STORE_FORMAT_DAV ||
-        (scheduling_wait(services, list_run, &l) == 0 && l.walk.error == 0))
+    if (scheduling_wait(services, list_run, &l) == 0 && l.walk.error == 0)
         return l.rows;
     json_decref(l.rows);
     return NULL;

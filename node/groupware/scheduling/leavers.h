@@ -8,8 +8,6 @@
 
 #include <jansson.h>
 
-enum { STORE_FORMAT_LEAVER_MEETINGS = 6 }; /* earlier releases would not send their mail */
-
 /* A new array of {next_ms, recurring, private, attendees}, for the future meetings that the account organizes, or with
  * is_room for its future bookings. NULL: they cannot be read. */
 json_t *leaver_meetings_list(struct services *services, uint64_t account, bool is_room);

@@ -10,7 +10,7 @@
 #include "store/attributes.h"
 #include "store/preferences.h"
 
-enum { TEXT_MAX = 128 * 1024, UID_LINE_MAX = 500, DELEGATES_MAX = 20, STORE_FORMAT_DELEGATE_NOTICES = 7 };
+enum { TEXT_MAX = 128 * 1024, UID_LINE_MAX = 500, DELEGATES_MAX = 20 };
 
 enum itip_language language_of(struct scheduler *s, uint64_t account)
 {
@@ -51,8 +51,7 @@ void notice_add(struct scheduler *s, uint64_t owner, uint64_t actor, const struc
                 enum itip_failure failure, struct slice detail)
 {
     struct notice *n = &s->notice;
-    if (!m || !has_records(s) || (n->job.owner && n->job.owner != owner) || room_get(s->view, owner, NULL) ||
-        buf_len(&n->text) > TEXT_MAX)
+    if (!m || (n->job.owner && n->job.owner != owner) || room_get(s->view, owner, NULL) || buf_len(&n->text) > TEXT_MAX)
         return;
     struct slice uid = ical_value(m->entries.slots[0].node, "UID");
     n->job.owner = owner;
@@ -124,7 +123,7 @@ static void request_add(struct scheduler *s, const struct copy *c, const struct 
 void notice_delegates(struct scheduler *s, const struct copy *c, const struct itip_meeting *m,
                       const struct itip_party *party, uint64_t actor)
 {
-    if (s->is_withdrawn || store_view_format(s->view) < STORE_FORMAT_DELEGATE_NOTICES)
+    if (s->is_withdrawn)
         return;
     bool is_room = room_get(s->view, c->account.id, NULL);
     struct grant_list grants = grants_given(s->view, &s->arena, c->account.id, is_room ? DAV_ID_ANY : DAV_ID_HOME);

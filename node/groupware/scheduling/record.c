@@ -92,8 +92,6 @@ void record_write(struct scheduler *s, const struct record *r, const struct itip
     struct number_map seen = {0};
     struct store_account a;
     struct buf value = {0};
-    if (!has_records(s))
-        return;
     buf_put_u8(&value, VERSION);
     buf_put_u8(&value, r->is_mailed);
     buf_put_u64(&value, sequence > r->sequence ? sequence : r->sequence);

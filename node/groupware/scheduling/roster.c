@@ -59,8 +59,7 @@ static void lost_follow(struct expansion *e, const struct bindings *b, struct sl
 {
     struct store_account a;
     struct slice id = binding_id(b, address);
-    if (id.n > 0 && has_records(e->scheduler) && store_dav_account_find(b->view, id, &a) == 0 &&
-        colleague_is(b->view, e->organizer, a.id))
+    if (id.n > 0 && store_dav_account_find(b->view, id, &a) == 0 && colleague_is(b->view, e->organizer, a.id))
         member_add(e, a.id, address, true);
 }
 

@@ -5,8 +5,6 @@
 #include "node/core/runtime/services.h"
 #include "protocol/mime/verdict.h"
 
-enum { STORE_FORMAT_WITHDRAWAL = 7 };
-
 struct withdrawal {
     uint64_t account;
     bool is_undo;

@@ -55,7 +55,7 @@ uint64_t token_maker(struct store_view *v, const struct token_record *t)
 
 bool token_is_personal(const struct token_record *t)
 {
-    /* A record without a maker may still name one: it is from before STORE_FORMAT_ADMISSION, or from another cluster. */
+    /* A record without a maker may still name one: it is from before format 4, or from another cluster. */
     bool names_user =
         slice_find(t->created_by, '@') < t->created_by.n && !slice_istarts(t->created_by, SLICE_LITERAL(TOKEN_ACTOR));
     return (t->maker || names_user) && !token_has_program_mark(t);

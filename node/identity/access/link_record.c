@@ -44,8 +44,7 @@ void link_generate(struct store_view *v, const struct link_request *r, char secr
 {
     uint8_t raw[RAW_SIZE];
     struct buf text = {0};
-    bool bound = store_view_format(v) >= STORE_FORMAT_ADMISSION;
-    bool by_token = bound && r->token.n > 0;
+    bool by_token = r->token.n > 0;
     struct token_record token = {0};
     if (by_token)
         (void)token_get(v, r->token, &token); /* if it has just been revoked, the link never works */
@@ -53,18 +52,14 @@ void link_generate(struct store_view *v, const struct link_request *r, char secr
     put_le64(raw, r->account ? r->account->id : 0);
     base64url_encode(slice_make(raw, sizeof raw), &text);
     snprintf(secret_r, LINK_SECRET_SIZE, "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
-    struct body_hash hash =
-        link_hash(v, buf_slice(&text), r->account, bound ? r->maker : 0, by_token ? &token.hash : NULL);
-    uint8_t version = bound ? RECORD_BOUND : RECORD_VERSION;
-    buf_put_u8(record, by_token ? RECORD_BY_TOKEN : version);
+    struct body_hash hash = link_hash(v, buf_slice(&text), r->account, r->maker, by_token ? &token.hash : NULL);
+    buf_put_u8(record, by_token ? RECORD_BY_TOKEN : RECORD_BOUND);
     buf_put_u8(record, (uint8_t)r->kind);
     buf_put_u64(record, (uint64_t)r->expires_ms);
     buf_append(record, hash.b, sizeof hash.b);
-    if (bound) {
-        buf_put_u64(record, credential_version(v, r->account, CREDENTIAL_LINK));
-        buf_put_u64(record, (uint64_t)r->now_ms);
-        buf_put_u64(record, r->maker);
-    }
+    buf_put_u64(record, credential_version(v, r->account, CREDENTIAL_LINK));
+    buf_put_u64(record, (uint64_t)r->now_ms);
+    buf_put_u64(record, r->maker);
     if (by_token)
         buf_put_bytes(record, r->token);
     buf_wipe(&text);

@@ -39,8 +39,8 @@ struct link_request {
     struct slice token;                  /* principal_token */
     int64_t now_ms, expires_ms;
 };
-/* Makes a secret, and appends its record. That is bound to the account's present password and role, and from
- * STORE_FORMAT_ADMISSION on also to its credential_version, and to its maker and the maker's role or to its token. */
+/* Makes a secret, and appends its record. That is bound to the account's present password, role and credential_version,
+ * and to its maker and the maker's role or to its token. */
 void link_generate(struct store_view *v, const struct link_request *r, char secret_r[LINK_SECRET_SIZE],
                    struct buf *record);
 /* Adds the removal of the account's link, for a command that changes its role: the hash alone would match again once the former

@@ -7,10 +7,7 @@
 
 #include <stdio.h>
 
-enum {
-    BOUND_MIN = 1 << 20, /* bytes: a smaller bound is a number whose unit was forgotten */
-    BOUND_FORMAT = 4,
-};
+enum { BOUND_MIN = 1 << 20 }; /* bytes: a smaller bound is a number whose unit was forgotten */
 
 /* 0: it is no size. */
 static uint64_t bound_parse(struct slice value)
@@ -74,9 +71,9 @@ int quota_helpdesk_check(struct store_view *v, struct slice address, uint64_t qu
     return 0;
 }
 
-int quota_bound_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int quota_bound_setting_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     if (bound_parse(value) < BOUND_MIN)
         return err_set(e, ERR_INVALID, "%s: expected a size of at least 1M, such as 20G", name);
-    return setting_format_check(v, name, BOUND_FORMAT, e);
+    return 0;
 }

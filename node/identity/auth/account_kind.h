@@ -4,9 +4,6 @@
 
 #include "store/attributes.h"
 
-/* Earlier releases would admit such an account once it is unlocked. */
-enum { STORE_FORMAT_ACCOUNT_KINDS = 4 };
-
 /* Attributes of an account. */
 #define SHARED_MAILBOX_ATTRIBUTE "shared-mailbox" /* "1" */
 #define LEAVER_ATTRIBUTE "leaver"                 /* node/admin/common/leaver_record.h */

@@ -11,8 +11,6 @@ struct web_login;
 #define REVOKED_ATTRIBUTE "credentials.revoked"
 /* An internal setting: the last recovery or restore of the cluster (store_renew), in decimal seconds. */
 #define SETTING_RENEWED "renewed.time"
-/* Earlier releases enforce neither REVOKED_ATTRIBUTE, nor the makers of links and tokens, nor password_history.h. */
-enum { STORE_FORMAT_ADMISSION = 4 };
 
 int64_t credentials_revoked_ms(struct store_view *v, uint64_t account); /* REVOKED_ATTRIBUTE; 0: never */
 

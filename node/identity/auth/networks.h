@@ -10,7 +10,7 @@
 
 #define NETWORKS_ATTRIBUTE "login-networks" /* of an account or a domain: its limits */
 #define NETWORKS_WEB "web"
-enum { STORE_FORMAT_NETWORKS = 7, NETWORKS_MAX = 500 /* in a list */, NETWORK_SCOPES = 8 };
+enum { NETWORKS_MAX = 500 /* in a list */, NETWORK_SCOPES = 8 };
 
 /* "all", the names of login_protocols in their order, "web" and NULL. */
 extern const char *const network_scopes[NETWORK_SCOPES + 1];

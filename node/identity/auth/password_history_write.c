@@ -33,13 +33,13 @@ static Merlion__AttributesSet *history_store(struct attribute_update *u, const s
 }
 
 /* ERR_CONFLICT: the directory's answer may be older than the history, and says nothing about it. */
-static int update_decide(struct attribute_update *u, struct store_view *v, struct slice stored)
+static int update_decide(struct attribute_update *u, struct store_view *, struct slice stored)
 {
     struct password_history_write *w = container_of(u, struct password_history_write, update);
     struct password_history h = history_open(u->services, stored);
     bool accepted = w->check->status == 0;
     w->decided_generation = h.generation;
-    if (store_view_format(v) < STORE_FORMAT_ADMISSION || accepted == password_history_in_use(&h, w->password))
+    if (accepted == password_history_in_use(&h, w->password))
         return 0;
     if (h.generation != w->generation)
         return ERR_CONFLICT;

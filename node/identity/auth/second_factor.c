@@ -42,8 +42,6 @@ void second_factor_roles_format(unsigned roles, struct buf *out)
 
 unsigned second_factor_roles_of(struct store_view *v, struct attribute_owner owner)
 {
-    if (store_view_format(v) < STORE_FORMAT_SECOND_FACTOR) /* a restore may have brought the attribute */
-        return 0;
     return second_factor_roles_parse(v, attribute_value(v, owner, SECOND_FACTOR_ATTRIBUTE));
 }
 

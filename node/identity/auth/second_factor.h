@@ -15,8 +15,6 @@
 
 /* Of the cluster or a domain: "all", or names of roles separated by spaces. */
 #define SECOND_FACTOR_ATTRIBUTE "totp-required"
-/* Earlier releases would not enforce it. */
-enum { STORE_FORMAT_SECOND_FACTOR = 4 };
 
 /* A requirement is a set of 1 << role. ROLE_USER is in it only together with all other roles. */
 enum { SECOND_FACTOR_ALL = (1 << ROLE_COUNT) - (1 << ROLE_USER) };

@@ -132,7 +132,7 @@ static void login_mark(struct operation *op, struct store_view *v, Merlion__Attr
     (void)store_attribute_get(v, op->update.owner, name, &before);
     web_logins_decode(before, &list);
     struct web_login *login = web_logins_find(&list, op->request->login);
-    if (!login || store_view_format(v) < STORE_FORMAT_SECOND_FACTOR)
+    if (!login)
         return;
     login->second_factor = true;
     web_logins_encode(&list, &after);

@@ -1,6 +1,6 @@
 /* Operations on a user's second factor (TOTP with recovery codes), independent of any transport. Each one reads the current state of
  * the cluster, and commits its change with compare-and-set before it completes. So a code is accepted once, and wrong codes are
- * counted, whichever nodes are asked. The cluster must have STORE_FORMAT_ATTRIBUTES. */
+ * counted, whichever nodes are asked. */
 #ifndef NODE_AUTH_TOTP_H
 #define NODE_AUTH_TOTP_H
 

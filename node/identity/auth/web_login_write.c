@@ -113,8 +113,6 @@ static int update_decide(struct attribute_update *u, struct store_view *v, struc
     struct store_account account;
     struct web_logins list;
     struct buf after = {0};
-    if (w->action != WEB_LOGIN_REMOVE && store_view_format(v) < STORE_FORMAT_ATTRIBUTES)
-        return ERR_VERSION;
     if (store_account_get(v, w->account, &account) != 0)
         return ERR_NOTFOUND;
     if (w->password_version && w->password_version != account_password_version(v, &account))

@@ -28,7 +28,6 @@ struct web_login_write {
 
     /*   ERR_DENIED    the account may not log in, or has another password by now
      *   ERR_NOTFOUND  no such account or login
-     *   ERR_VERSION   the cluster does not have STORE_FORMAT_ATTRIBUTES
      *   ERR_BUSY      too many changes for this account at once
      * or the status of a proposal. */
     int status;

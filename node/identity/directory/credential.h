@@ -22,9 +22,6 @@ struct oidc_service;
 /* Of such an account: changes when the directory reports a new password. Cached logins depend on it. */
 #define ATTRIBUTE_DIRECTORY_PASSWORD_STAMP "directory.password-stamp"
 
-/* Client certificates, the field "enabled", and the sync's records of failures and of the reasons for locks. */
-enum { STORE_FORMAT_DIRECTORY_STATUS = 4 };
-
 /* The caller's, with everything that it points to, until the task runs. The task always runs, once, and never inside the call. */
 struct credential_check {
     struct task task; /* set run */

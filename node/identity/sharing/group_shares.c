@@ -229,8 +229,6 @@ int group_edit_begin(struct group_edit *g, struct err_detail *e)
     attributes_command(g->arena, g->shares);
     if (!g->level)
         return 0;
-    if (store_view_format(g->view) < STORE_FORMAT_GROUP_SHARES)
-        return err_set(e, ERR_VERSION, "sharing with a group needs the cluster's upgrade to be finalized");
     /* The shares of what is gone stay until their room is needed, so that a restore or an undelete finds them. */
     if (!has_room(g, false) && !has_room(g, true))
         return err_set(e, ERR_QUOTA, "a user can have %d shares with groups, and a domain %d", OWNER_SHARES_MAX,

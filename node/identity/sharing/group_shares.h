@@ -5,8 +5,6 @@
 
 #include "store/dav_write.h"
 
-enum { STORE_FORMAT_GROUP_SHARES = 6 };
-
 /* Valid during the visit. */
 struct group_share {
     struct slice domain, name; /* of its attribute */
@@ -40,7 +38,7 @@ struct group_edit {
 };
 /* Is the address, with or without "mailto:", a group for the owner? An alias of one user is not, unless it has had a share as a list. */
 bool group_edit_find(struct group_edit *g, struct slice address);
-/* Returns 0, ERR_VERSION, or ERR_QUOTA if there are too many shares. */
+/* Returns 0, or ERR_QUOTA if there are too many shares. */
 int group_edit_begin(struct group_edit *g, struct err_detail *e);
 void group_edit_add(struct group_edit *g, const struct dav_collection *c);
 

@@ -14,7 +14,7 @@ enum room_booking {
     ROOM_CLOSED, /* declines every new booking */
     ROOM_BOOKINGS
 };
-enum { STORE_FORMAT_ROOMS = 5, ROOM_NUMBER_MAX = 1000000 };
+enum { ROOM_NUMBER_MAX = 1000000 };
 
 struct room {
     enum room_booking booking;

@@ -7,8 +7,7 @@
 #include "store/email.h"
 
 /* A write with a guard or an object, or with a command that only JMAP has (store/command.proto describes them). It goes the way
- * of backend_write, and ends with w.op.done, never before the call returns. Everything is the caller's until then.
- * ERR_VERSION: format 4 is not active. */
+ * of backend_write, and ends with w.op.done, never before the call returns. Everything is the caller's until then. */
 struct mailstore_write {
     /* w.op and w.account (the logged-in user) are always set. With WRITE_COMMAND, w.messages is empty or has one body: that of
      * emails->changes[0], which is then created, or of an upload. */

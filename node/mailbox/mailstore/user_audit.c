@@ -155,11 +155,11 @@ static void record_begin(struct note *n, const struct backend_client *client, st
     note_text(n, NOTE_DOMAIN, address_domain(user));
 }
 
-/* Before the log is replicated, and beyond the daily share, the node keeps the record, without the outcome. */
+/* Beyond the daily share, the node keeps the record, without the outcome. */
 static void record_attach(const struct services *s, struct note *n, struct arena *a, Merlion__Command *command)
 {
     struct note_view view;
-    if (store_format(s->store) < STORE_FORMAT_AUDIT || !trace_audit_charge(s->trace, n)) {
+    if (!trace_audit_charge(s->trace, n)) {
         note_text(n, NOTE_REPLY, SLICE_LITERAL(AUDIT_STARTED));
         trace_add(s->trace, n);
         return;

@@ -132,11 +132,6 @@ static void view_mailbox_each(struct backend_view *v, bool (*each)(void *arg, co
     view_mailbox_range(v, (struct name_range){0}, NULL, each, arg);
 }
 
-static bool view_narrow_limits(struct backend_view *v)
-{
-    return store_view_format(store_of(v)) < STORE_FORMAT_WIDE;
-}
-
 struct rights_each {
     bool (*each)(void *arg, struct slice user, uint32_t rights);
     void *arg;
@@ -301,7 +296,6 @@ static const struct backend_view_ops view_ops = {
     .unseen = view_unseen,
     .mailbox_each = view_mailbox_each,
     .mailbox_range = view_mailbox_range,
-    .narrow_limits = view_narrow_limits,
     .sharer_each = view_sharer_each,
     .rights_each = view_rights_each,
     .message_each = view_message_each,

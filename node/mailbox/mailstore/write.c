@@ -445,7 +445,6 @@ static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena 
     if (f->w->kind != WRITE_DELIVER || subject(f)->foreign_n == 0)
         return NULL;
     Merlion__Enqueue *e = command_enqueue_pack(a, f->w);
-    command_enqueue_downgrade(e, store_format(s->store));
     if (!f->w->envelope) /* no client sent it */
         e->flags |= QUEUE_NOTICE;
     struct slice *destinations = arena_alloc(a, e->n_legs * sizeof *destinations);
@@ -456,15 +455,6 @@ static struct Merlion__Enqueue *flow_enqueue(struct write_flow *f, struct arena 
     if (f->reservation)
         command_lease_set(a, e, f->reservation->node, f->reservation->boot, f->reservation->until_ms);
     return e;
-}
-
-/* An earlier format has no quarantine. The message is then deferred, since a copy may be neither sent nor dropped. */
-static int quarantine_check(struct write_flow *f)
-{
-    for (unsigned i = 0; f->w->kind == WRITE_DELIVER && i < subject(f)->foreign_n; i++)
-        if (f->w->foreign[i].quarantined)
-            return store_format(f->worker->services->store) >= STORE_FORMAT_QUARANTINE ? 0 : ERR_VERSION;
-    return 0;
 }
 
 /* A list's delivery has one report, which goes with its first part. */
@@ -497,7 +487,7 @@ static void flow_propose(struct write_flow *f)
 {
     struct write *w = f->w;
     struct arena a = {0};
-    int status = is_blocked_meanwhile(f) ? ERR_UNAVAILABLE : quarantine_check(f);
+    int status = is_blocked_meanwhile(f) ? ERR_UNAVAILABLE : 0;
     if (status == 0 && f->jmap && f->delivery)
         status = email_write_check(f->jmap, f->delivery->next == w->account_n);
     struct command_body *bodies = mem_zalloc((w->message_n + 1) * sizeof *bodies);
@@ -641,14 +631,6 @@ static void receipt_make(struct write *w, const struct body_hash *came)
     buf_close(&b);
 }
 
-static void verdict_record(const struct write_flow *f, struct buf *summary)
-{
-    if (!f->w->envelope || f->w->envelope->verdict.result == VERDICT_UNKNOWN)
-        return;
-    if (store_format(f->worker->services->store) >= STORE_FORMAT_VERDICT)
-        verdict_summary_set(summary, &f->w->envelope->verdict);
-}
-
 /* A body stays on every disk for as long as it is promised to its command (store/bodies.h): up to two hours, even if it is
  * purged at once. On a nearly full disk the promise is only as long as this write can need, with a slow link and many recipients.
  * A command that comes later fails temporarily. JMAP may have to wait for its index first. */
@@ -673,7 +655,8 @@ static void body_ended(struct body_ending *e)
     struct write_flow *f = p->flow;
     if (e->status == 0 && f->delivery && p == f->prepared) {
         receipt_make(f->w, &e->result.came);
-        verdict_record(f, &e->result.summary);
+        if (f->w->envelope && f->w->envelope->verdict.result != VERDICT_UNKNOWN)
+            verdict_summary_set(&e->result.summary, &f->w->envelope->verdict);
     }
     if (e->status == 0)
         rides_or_not(p);
@@ -785,7 +768,5 @@ void mailstore_write(struct backend *b, struct mailstore_write *w)
     f->jmap = w;
     f->ahead_of_views = w->index != 0;
     email_write_begin(w, &f->pace);
-    if (store_format(f->worker->services->store) < STORE_FORMAT_EMAIL) /* the guard and the object would be ignored */
-        f->status = ERR_VERSION;
     flow_begin(f);
 }

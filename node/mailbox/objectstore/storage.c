@@ -249,17 +249,13 @@ static int change_try(struct storage *st, storage_edit *edit, void *arg, bool *o
     int rc = view_open(st, &v, t, e);
     if (rc)
         return rc;
-    if (store_view_format(v) < STORE_FORMAT_TIERING)
-        rc = err_set(e, ERR_VERSION, "object storage needs data format %d: run mailctl upgrade finalize",
-                     STORE_FORMAT_TIERING);
     t->bucket = arena_copy(&arena, t->bucket);
     t->keys = arena_copy(&arena, t->keys);
     store_view_close(&v);
     change.enabled = t->enabled;
     buf_append_slice(&change.bucket, t->bucket);
     buf_append_slice(&change.keys, t->keys);
-    if (rc == 0)
-        rc = edit(arg, &change, e);
+    rc = edit(arg, &change, e);
     if (rc == 0 && (change.rewrite || change.enabled != t->enabled || !slice_eq(buf_slice(&change.bucket), t->bucket) ||
                     !slice_eq(buf_slice(&change.keys), t->keys))) {
         rc = change_commit(st, &change, e);

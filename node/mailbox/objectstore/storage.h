@@ -39,8 +39,7 @@ struct storage_change {
     bool rewrite; /* as in TieringSet (store/command.proto) */
 };
 typedef int storage_edit(void *arg, struct storage_change *change, struct err_detail *e);
-/* Calls `edit`, which may block, and commits what it has changed. Starts over if the record changed meanwhile. Blocks.
- * ERR_VERSION before format 3. */
+/* Calls `edit`, which may block, and commits what it has changed. Starts over if the record changed meanwhile. Blocks. */
 int storage_change(struct storage *st, storage_edit *edit, void *arg, struct err_detail *e);
 
 /* Work on a thread of its own. The caller sets the first three members, and keeps it until `done` has run. */

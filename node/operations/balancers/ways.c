@@ -21,7 +21,6 @@
 #include <stdlib.h>
 
 enum {
-    STORE_FORMAT_BALANCERS = 7,
     LISTED_MAX = 32,
     UPDATE_MS = 950,  /* every fifth tick, in step with the results of the knocks */
     SETTLE_MS = 3000, /* until HAProxy has checked a node that has started; others take up to SETTLE_SLOW_MS */
@@ -453,7 +452,7 @@ bool ways_balancer_crash(struct ways *w)
     return w->local.text[0] && local_balancer_crash_order(w->config, true);
 }
 
-int balancer_addresses_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int balancer_addresses_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     unsigned count = 0;
     for (struct slice word; (word = slice_word(&value)).n > 0;)
@@ -469,7 +468,7 @@ int balancer_addresses_check(struct store_view *v, const char *name, struct slic
                     "commas the addresses of one",
                     name, text, LISTED_MAX);
         }
-    return count ? setting_format_check(v, name, STORE_FORMAT_BALANCERS, e) : 0;
+    return 0;
 }
 
 /* ---- life ---- */

@@ -21,7 +21,6 @@
 #define DRILL_SCHEDULE_SETTING "member.drill_schedule"
 
 enum {
-    STORE_FORMAT_DRILL = 7,
     DRILL_RECORDS_KEPT = 1000, /* by count, so that no wrong clock can expire one */
     DRILL_AWAY_MS = 10000,
 };

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { FORMAT_ALERTS = 5, ADDRESSES_MAX = 16, WEBHOOKS_MAX = 8 };
+enum { ADDRESSES_MAX = 16, WEBHOOKS_MAX = 8 };
 
 const char *alert_channel_kind_name(enum alert_channel_kind kind)
 {
@@ -103,7 +103,7 @@ int alert_to_check(struct store_view *v, const char *name, struct slice value, s
             return err_set(e, ERR_INVALID, "%s: %.*s is not an address that accepts mail; separate several with spaces",
                            name, (int)address.n, (const char *)address.p);
     }
-    return setting_format_check(v, name, FORMAT_ALERTS, e);
+    return 0;
 }
 
 /* ---- webhooks ---- */
@@ -118,7 +118,7 @@ static enum alert_channel_kind format_find(struct slice word)
 }
 
 /* The messages quote nothing, because they go to the log. */
-int alert_webhooks_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int alert_webhooks_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     struct slice format;
     for (unsigned n = 1; (format = word_next(&value)).n > 0; n++) {
@@ -130,7 +130,7 @@ int alert_webhooks_check(struct store_view *v, const char *name, struct slice va
                            "%s: webhook %u: expected json, slack, teams or alertmanager, and then an HTTP or HTTPS URL",
                            name, n);
     }
-    return setting_format_check(v, name, FORMAT_ALERTS, e);
+    return 0;
 }
 
 static void webhooks_add(struct alert_channels *all, struct replication *r, struct slice text)

@@ -14,12 +14,12 @@ struct call {
 };
 
 /* The message quotes nothing, because it goes to the log. */
-int heartbeat_url_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int heartbeat_url_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     bool one_word = slice_find(value, ' ') == value.n;
     if (!one_word || !(fetch_url_is_valid(value) || secret_is_sealed(value)))
         return err_set(e, ERR_INVALID, "%s: expected one HTTP or HTTPS URL, with special characters as %%XX", name);
-    return setting_format_check(v, name, STORE_FORMAT_PROBE, e);
+    return 0;
 }
 
 static void call_end(struct call *c, const char *error)

@@ -115,8 +115,8 @@ void probe_passes_add(struct probe_passes *p, const struct probe_plan *plan, enu
                       bool is_tagged)
 {
     struct probe_pass pass = {.routes = plan->public_address ? PROBE_ROUTE_PUBLIC : PROBE_ROUTE_INTERNAL};
-    /* A node's own listeners, or one upgraded node, say nothing about what else is behind the load balancer. */
-    if (is_tagged && plan->is_finalized && !plan->is_local)
+    /* A node's own listeners say nothing about what else is behind the load balancer. */
+    if (is_tagged && !plan->is_local)
         pass.tagged_port = plan->targets[protocol].port;
     pthread_mutex_lock(&p->lock);
     if (strcmp(p->name, plan->public_name) == 0)
@@ -132,7 +132,7 @@ static int record_write(struct services *s, struct slice key, struct probe_pass 
     struct slice stored;
     struct err_detail e;
     Merlion__Command command;
-    if (store_format(s->store) < STORE_FORMAT_PROBE_INBOUND || store_view_open(s->store, &v))
+    if (store_view_open(s->store, &v))
         return ERR_UNAVAILABLE;
     Merlion__AttributesSet *set = attributes_command(&arena, &command);
     (void)store_attribute_get(v, owner_cluster(), key, &stored);

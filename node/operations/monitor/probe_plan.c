@@ -142,14 +142,13 @@ static const char *targets_read(const struct services *s, const struct config *c
     struct slice server = setting_value(v, SETTING_CLIENTS_SERVER);
     plan->public_address = via.n == 0;
     plan->is_local = local;
-    plan->is_finalized = store_view_format(v) >= STORE_FORMAT_PROBE_INBOUND;
     hosts_copy(plan->public_name, slice_word(&(struct slice){server.p, server.n}));
     for (char *p = plan->public_name; *p; p++)
         *p = (char)tolower((unsigned char)*p);
     if (!named && !local)
         return "the public host name is unknown; set clients.server";
     hosts_copy(plan->name, slice_str(named ? access.host : c->hostname));
-    for (unsigned p = 0; p < (plan->is_finalized ? PROBE_PROTOCOLS : PROBE_FIRST_PROTOCOLS); p++) {
+    for (unsigned p = 0; p < PROBE_PROTOCOLS; p++) {
         if (local)
             local_target(c, p, &plan->targets[p]);
         else if (p == PROBE_SMTP)

@@ -20,7 +20,6 @@ struct probe_plan {
     const char *obstacle; /* static text: why nothing can be measured, or NULL. Always set unless `enabled` */
     int64_t interval_ms;
     bool public_address, is_local;
-    bool is_finalized;                  /* STORE_FORMAT_PROBE_INBOUND is active */
     char public_name[PROBE_HOSTS_SIZE]; /* of clients.server, in lower case; may be empty */
     char name[PROBE_HOSTS_SIZE];        /* that the certificate must have */
     struct probe_target targets[PROBE_PROTOCOLS];

@@ -206,10 +206,10 @@ static int writer_run(struct background_job *job)
     if (rc)
         return rc;
     bool is_probing = setting_equals(v, SETTING_PROBE, "yes");
-    bool can_write = now.writable && now.clock_known && store_view_format(v) >= STORE_FORMAT_UPTIME;
+    bool can_write = now.writable && now.clock_known;
     uint64_t situation = situation_of(v, &now);
     pthread_mutex_lock(&u->lock);
-    u->counts_requests = is_probing && store_view_format(v) >= STORE_FORMAT_PROBE_INBOUND;
+    u->counts_requests = is_probing;
     pthread_mutex_unlock(&u->lock);
     store_view_close(&v);
     requests_add(u);
@@ -305,7 +305,7 @@ static void sampled(void *arg, const struct probe_sample *sample)
     u->pending.is_gap_explained = false;
     pthread_mutex_unlock(&u->lock);
     uptime_sample_add(&s, NULL, &series);
-    if (u->outbound && store_format(u->services->store) >= STORE_FORMAT_UPTIME_OUTBOUND)
+    if (u->outbound)
         uptime_series_add_run(&series, s.time_ms / 1000, end_s, (uint32_t)u->outbound << UPTIME_OUTBOUND_SHIFT, "");
     pending_add(u, &series);
     uptime_alarm_sample(u->alarm, &s);

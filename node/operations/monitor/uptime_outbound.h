@@ -6,8 +6,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { STORE_FORMAT_UPTIME_OUTBOUND = 7 };
-
 /* The numbers are stored, and merging takes the greatest. Only a node that has tried to deliver knows of an outage, so that
  * outranks a node that is merely ready, but not one that delivers. */
 enum uptime_outbound {

@@ -134,12 +134,12 @@ int64_t uptime_target_get(struct store_view *v)
     return target;
 }
 
-int uptime_target_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int uptime_target_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     int64_t target;
     if (!uptime_target_read(value, &target))
         return err_set(e, ERR_INVALID,
                        "%s: expected a percentage above 0 and up to 100 with at most three decimals, such as 99.95",
                        name);
-    return setting_format_check(v, name, STORE_FORMAT_UPTIME, e);
+    return 0;
 }

@@ -6,8 +6,6 @@
 #include "node/core/settings/settings.h"
 #include "store/attributes.h"
 
-enum { STORE_FORMAT_UPTIME = 5 };
-
 /* Appends the stored records that uptime_report needs to an empty series. */
 void uptime_store_read(struct store_view *v, const struct uptime_query *q, struct buf *series);
 /* The same for only the hours of a short span. */

@@ -153,7 +153,6 @@ static int row_pass(struct frame *job, struct address_sender *s, struct store_vi
     struct address_change change;
     const struct slice value = arena_copy(&arena, row->value), lags = arena_copy(&arena, lags_get(v, row->cluster));
     const bool is_paired = pair_peer_get(v, row->cluster, &(struct pair_peer){0}) == 0;
-    const bool keeps_lags = is_paired && store_view_format(v) >= STORE_FORMAT_DOMAIN_CHANGE;
     const struct pair_peer peer = ownership_cluster(v, row->cluster);
     store_view_close(&v);
     if (!is_paired)
@@ -162,7 +161,7 @@ static int row_pass(struct frame *job, struct address_sender *s, struct store_vi
     const int64_t now_ms = replication_time_ms(job->services->replication);
     Merlion__AttributesSet *set = attributes_command(&arena, &command);
     attributes_command_add(&arena, set, owner_cluster(), slice_str(row->name), SLICE_LITERAL(""));
-    if (keeps_lags && address_change_read(value, &change) && now_ms - change.time_ms > LATE_MS) {
+    if (is_paired && address_change_read(value, &change) && now_ms - change.time_ms > LATE_MS) {
         struct buf longer = {0};
         lag_append(&longer, lags, (uint64_t)change.time_ms, (uint64_t)now_ms);
         attributes_command_add(&arena, set, owner_cluster(), slice_str(lags_name(row->cluster, name)),
@@ -289,12 +288,10 @@ static int spelling_follow(struct follow *f)
         return rc;
     const bool applies =
         is_callers(f, v, c->address) && (!(is_rename || is_domain) || is_callers(f, v, c->new_address));
-    if (store_view_format(v) < (is_domain ? STORE_FORMAT_DOMAIN_CHANGE : STORE_FORMAT_ADDRESS_CHANGE))
-        rc = err_set(&r->why, ERR_VERSION, "the other cluster's upgrade is not finalized");
-    else if (((is_rename || c->kind == ADDRESS_RETURNED) &&
-              store_removal_pending(v, is_rename ? c->new_address : c->address)) ||
-             (store_domain_rename_get(v, &running) &&
-              slice_eq(running.to, is_domain_name(c->address) ? c->address : address_domain(c->address))))
+    if (((is_rename || c->kind == ADDRESS_RETURNED) &&
+         store_removal_pending(v, is_rename ? c->new_address : c->address)) ||
+        (store_domain_rename_get(v, &running) &&
+         slice_eq(running.to, is_domain_name(c->address) ? c->address : address_domain(c->address))))
         rc = ERR_BUSY;
     const bool lacks_route = is_domain && pair_route_find(v, c->new_address).place == PAIR_UNKNOWN;
     store_view_close(&v);

@@ -7,8 +7,6 @@
 
 #define CONFIG_COPY_DIRECTORY "restored-config" /* in the data directory */
 
-enum { STORE_FORMAT_CONFIG_COPY = 7 };
-
 /* On a shared thread. Its state is the node's struct config. */
 extern const struct background_calls config_copy_job;
 

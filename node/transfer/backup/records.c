@@ -28,15 +28,10 @@ json_t *backup_record_get(const struct services *s, const char *name)
     return record;
 }
 
-bool backup_records_are_active(const struct services *s)
-{
-    return s->replication && store_format(s->store) >= STORE_FORMAT_BACKUP_CHECKS;
-}
-
 int backup_record_set(struct services *s, const char *name, const json_t *record, struct err_detail *e)
 {
-    if (!backup_records_are_active(s))
-        return err_set(e, ERR_VERSION, "the upgrade is not finalized");
+    if (!s->replication)
+        return err_set(e, ERR_UNAVAILABLE, "this node is not a member of a cluster");
     char *text = record ? json_dumps(record, JSON_COMPACT) : NULL;
     const int rc = bucket_state_write(s, &(struct bucket_change){name, slice_str(text)}, 1, e);
     free(text);
@@ -193,7 +188,7 @@ void backup_run_record(struct services *s, const struct backup_destination *d, c
     if (damaged)
         log_event(LOG_ERROR, "backup was damaged", LOG_S("folder", d->folder ? d->folder : ""),
                   LOG_S("why", damage.text));
-    if (!backup_records_are_active(s))
+    if (!s->replication)
         return;
     int rc = full ? damage_clear(s, d, &why) : damaged ? damage_record(s, d, damage.text, &why) : 0;
     if (rc == 0 && d->folder)

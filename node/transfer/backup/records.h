@@ -1,4 +1,4 @@
-/* What the cluster remembers about directory backups, damage and drills: JSON in internal settings, from data format 4 on.
+/* What the cluster remembers about directory backups, damage and drills: JSON in internal settings.
  * bucket_state.h has the records of the bucket's runs. Any thread; functions that record something block. */
 #ifndef NODE_BACKUP_RECORDS_H
 #define NODE_BACKUP_RECORDS_H
@@ -31,9 +31,8 @@ struct backup_destination {
 
 /* A new reference, or NULL if there is no such record. */
 json_t *backup_record_get(const struct services *s, const char *name);
-/* record: borrowed; NULL removes it. ERR_VERSION before format 4. */
+/* record: borrowed; NULL removes it. */
 int backup_record_set(struct services *s, const char *name, const json_t *record, struct err_detail *e);
-bool backup_records_are_active(const struct services *s);
 
 /* A new reference to the directory's entry in BACKUP_DIRECTORIES, or NULL. d->folder NULL: the node's most recent one. */
 json_t *backup_directory_get(const struct services *s, const struct backup_destination *d);

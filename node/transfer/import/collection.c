@@ -82,9 +82,6 @@ int collection_line(struct importing *i, json_t *line, json_t **answer_r)
     struct import_collection *to = &i->collection;
     struct search s = {.to = to};
     import_collection_close(i);
-    if (store_format(i->services->store) < STORE_FORMAT_DAV)
-        return err_set(&i->e, ERR_VERSION,
-                       "calendars and contacts need a finalized upgrade: see mailctl upgrade finalize");
     int rc = import_view_open(i, &s.view);
     if (rc)
         return rc;

@@ -87,7 +87,7 @@ static void beginning_feed(struct beginning *b, struct slice octets)
 
 static int message_read(struct importing *i, struct incoming *m, bool is_searched)
 {
-    struct stage *stage = stage_new(store_format(i->services->store), 0, NULL);
+    struct stage *stage = stage_new(0, NULL);
     struct mime_binary_scanner *scanner = mime_binary_scanner_new(0);
     struct body_hasher original = {0};
     struct mime_repair repair;

@@ -120,8 +120,7 @@ static void result_write(struct run *run, struct store_view *v, struct migration
     struct slice list;
     const bool logs = json_get_bool(user, "logs");
     migration_pass_record(run->job, user, &outcome);
-    const bool has_list = store_view_format(v) >= STORE_FORMAT_MIGRATION_REPORTS &&
-                          migration_behind_record(user, &outcome, &u->arena, &list);
+    const bool has_list = migration_behind_record(user, &outcome, &u->arena, &list);
     attribute_update_write(u, migration_user_value(&u->arena, entry, user));
     json_decref(behind);
     if (has_list)

@@ -22,7 +22,7 @@
 /* Followed by the account's id, a slash and a part: 0 for the list of what is left behind, 1 and up for a protocol log. */
 #define MIGRATION_REPORT "migration.report/"
 
-enum { STORE_FORMAT_MIGRATION_REPORTS = 6, MIGRATION_LOG_PARTS = 8 };
+enum { MIGRATION_LOG_PARTS = 8 };
 
 /* One run of the importer for one user. The numbers are stored. */
 enum migration_pass { PASS_NONE, PASS_CHECK, PASS_COPY, PASS_COMPARE, PASS_LAST, PASS_LATE };

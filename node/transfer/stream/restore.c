@@ -74,15 +74,8 @@ static void loss_report(struct restoring *r, uint32_t uid)
 
 static int message_pass(struct restoring *r, struct stream_message m)
 {
-    struct buf summary = {0};
-    m.flags &= ~(uint32_t)FLAG_DELETED;                 /* or the next client would expunge it */
-    if (store_format(r->live) < STORE_FORMAT_VERDICT) { /* the backup may have a newer format */
-        buf_append_slice(&summary, m.summary);
-        verdict_summary_set(&summary, &(struct sender_verdict){0});
-        m.summary = buf_slice(&summary);
-    }
+    m.flags &= ~(uint32_t)FLAG_DELETED; /* or the next client would expunge it */
     int rc = account_transfer_record(&r->transfer, stream_record_write(&r->record, &stream_type_message, &m));
-    buf_close(&summary);
     if (r->target.lost > r->result->lost)
         loss_report(r, m.uid);
     return rc;

@@ -130,7 +130,7 @@ static int identity_index(struct account_load *l)
     struct setting_command entry;
     if (!load_view(l))
         return ERR_UNAVAILABLE;
-    if (store_view_format(l->view) < STORE_FORMAT_DAV || store_account_get_any(l->view, l->account, &a))
+    if (store_account_get_any(l->view, l->account, &a))
         return 0;
     struct slice identity = account_ref_make(l->view, &a, text).identity;
     if (dav_restore_identity_find(l->view, identity, &a))

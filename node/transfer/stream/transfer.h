@@ -4,7 +4,7 @@
  *   other records   load them (store/account_load.h)
  *   "end"           activate it: one command sets password, lock and legal hold, and makes it visible
  *
- * Below STORE_FORMAT_HIDDEN the account is visible meanwhile, but nobody can log in. One thread, which may block. */
+ * One thread, which may block. */
 #ifndef NODE_TRANSFER_TRANSFER_H
 #define NODE_TRANSFER_TRANSFER_H
 

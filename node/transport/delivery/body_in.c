@@ -44,7 +44,6 @@ struct body_in {
     struct buf front; /* that, and later what was cut off a job's last block */
     bool has_front;
     struct mime_binary_encoder *encoder; /* NULL: it is stored as it was fed */
-    uint32_t format;                     /* the active one when it began */
     struct fingerprint came;             /* saw the header that the client sent, then the stage's */
     struct body_reading *reading;
     int status; /* it failed: holds nothing, takes no more */
@@ -338,10 +337,10 @@ static void work(struct compute_job *job)
 /* Unless it has begun. A stage that is given up for a second reading takes its fingerprint along. */
 static void fingerprint_begin(struct body_in *in)
 {
-    struct body_hash key;
-    if (!in->c.delivery || in->format < STORE_FORMAT_KEYED_FINGERPRINT || fingerprint_has_begun(&in->came) ||
-        !replication_key_derive(in->worker->services->replication, "delivery fingerprint", &key))
+    struct body_hash key = {}; /* only a member of a cluster has a key, and only a member can deliver */
+    if (!in->c.delivery || fingerprint_has_begun(&in->came))
         return;
+    (void)replication_key_derive(in->worker->services->replication, "delivery fingerprint", &key);
     fingerprint_key_set(&in->came, key.b);
     mem_wipe(&key, sizeof key);
 }
@@ -349,7 +348,7 @@ static void fingerprint_begin(struct body_in *in)
 static struct stage *stage_begin(struct body_in *in)
 {
     fingerprint_begin(in);
-    return stage_new(in->format, in->c.ours, in->c.delivery ? &in->came : NULL);
+    return stage_new(in->c.ours, in->c.delivery ? &in->came : NULL);
 }
 
 static void submit(struct body_in *in)
@@ -359,7 +358,7 @@ static void submit(struct body_in *in)
     if (!in->stage && !only_read(in))
         in->stage = stage_begin(in);
     else if (!in->stage && is_large(in, (uint64_t)in->read.n * BLOB_BLOCK))
-        in->stage = stage_new_packer(in->format);
+        in->stage = stage_new_packer();
     unsigned most = is_scarce(in) ? 1 : JOB_BLOCKS;
     while (in->queue.n > 0 && in->taken.n < most) /* of checked mail all is there: it goes to the disk by and by, too */
         blocks_add(&in->taken, blocks_take(&in->queue));
@@ -495,7 +494,6 @@ struct body_in *backend_body_begin(struct backend *b, const struct body_in_confi
     list_init(&in->second);
     in->c = *c;
     in->crash = crash_context;
-    in->format = in->worker->services->store ? store_format(in->worker->services->store) : STORE_FORMAT_FIRST;
     in->job = (struct compute_job){
         .task.run = came_home, .home = home_of(in->worker), .work = work, .account = c->client->account};
     in->revoked.run = revoke_came;

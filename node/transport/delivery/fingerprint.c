@@ -8,17 +8,12 @@ void fingerprint_key_set(struct fingerprint *f, const uint8_t key[FINGERPRINT_KE
 
 void fingerprint_feed(struct fingerprint *f, struct slice bytes)
 {
-    if (f->gmac.context)
-        gcm_authenticate(&f->gmac, bytes); /* GMAC is GCM with associated data only */
-    else
-        body_hasher_feed(&f->sha256, bytes);
+    gcm_authenticate(&f->gmac, bytes); /* GMAC is GCM with associated data only */
 }
 
 struct body_hash fingerprint_end(struct fingerprint *f)
 {
     struct body_hash digest = {0};
-    if (!f->gmac.context)
-        return body_hasher_end(&f->sha256);
     gcm_tag(&f->gmac, digest.b);
     fingerprint_close(f);
     return digest;
@@ -26,6 +21,5 @@ struct body_hash fingerprint_end(struct fingerprint *f)
 
 void fingerprint_close(struct fingerprint *f)
 {
-    body_hasher_drop(&f->sha256);
     gcm_close(&f->gmac);
 }

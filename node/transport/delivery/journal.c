@@ -64,7 +64,7 @@ Merlion__Deliver *journal_pack(struct services *s, struct arena *a, const struct
             d->enqueue->legs[0]->destination = arena_str(a, SLICE_LITERAL(JOURNAL_WAITING));
         d->required = never_skips || journal_is_required(v); /* the archive may be gone when the command is applied */
         d->body = command_body_pack(a, body);
-        if (j->n > 0 && store_view_format(v) >= STORE_FORMAT_WAITING)
+        if (j->n > 0)
             d->waiting = waiting(v, a, w);
     } else {
         log_event(LOG_ERROR, "no copy for the journal: nobody can take it", LOG_B("id", w->session));

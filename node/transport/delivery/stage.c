@@ -5,7 +5,6 @@
 
 struct stage {
     uint64_t ours; /* still to come */
-    uint32_t format;
     bool delivery;
     struct body_hasher name;
     struct fingerprint came;
@@ -51,7 +50,7 @@ static void summary_end(struct stage *s, struct stage_result *r)
 
 static void record_feed(struct stage *s, struct slice octets)
 {
-    blob_encode_block_for(&s->record, octets, s->format);
+    blob_encode_block(&s->record, octets);
 }
 
 /* After the name. */
@@ -72,11 +71,10 @@ static const struct reader_ops {
 };
 enum { READERS = sizeof readers / sizeof readers[0] };
 
-struct stage *stage_new(uint32_t format, uint64_t ours, struct fingerprint *came)
+struct stage *stage_new(uint64_t ours, struct fingerprint *came)
 {
     struct stage *s = mem_zalloc(sizeof *s);
     s->ours = ours;
-    s->format = format;
     s->delivery = came != NULL;
     if (came) {
         s->came = *came;
@@ -86,10 +84,9 @@ struct stage *stage_new(uint32_t format, uint64_t ours, struct fingerprint *came
     return s;
 }
 
-struct stage *stage_new_packer(uint32_t format)
+struct stage *stage_new_packer(void)
 {
     struct stage *s = mem_zalloc(sizeof *s);
-    s->format = format;
     s->packer = true;
     return s;
 }

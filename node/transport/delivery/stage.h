@@ -11,11 +11,11 @@
 
 struct stage;
 
-/* format: the cluster's active one. ours: octets at the front that did not come from the client as they are. came: saw what
+/* ours: octets at the front that did not come from the client as they are. came: saw what
  * came instead of them; taken over. NULL: no fingerprint is wanted. */
-struct stage *stage_new(uint32_t format, uint64_t ours, struct fingerprint *came);
+struct stage *stage_new(uint64_t ours, struct fingerprint *came);
 /* Only packs, for octets that are to be read once more. */
-struct stage *stage_new_packer(uint32_t format);
+struct stage *stage_new_packer(void);
 void stage_free(struct stage **s);
 /* BLOB_BLOCK octets a call, less in the last one. */
 void stage_feed(struct stage *s, struct slice octets);

@@ -20,7 +20,7 @@ static struct foreign_recipient named_of(const struct write *w, const struct del
 Merlion__Waiting *waiting_pack(struct services *s, struct arena *a, const struct write *w, const struct write *part,
                                int64_t lifetime_ms)
 {
-    if (store_format(s->store) < STORE_FORMAT_WAITING || part->account_n == 0)
+    if (part->account_n == 0)
         return NULL;
     size_t n = w->envelope ? part->account_n : 0;
     struct foreign_recipient *named = arena_alloc(a, (n + 1) * sizeof *named);

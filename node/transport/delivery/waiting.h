@@ -5,7 +5,7 @@
 #include "node/core/command/command_queue.h"
 #include "node/core/runtime/services.h"
 
-/* For the accounts of one part of w (parts.h), in the arena. NULL before STORE_FORMAT_WAITING. */
+/* For the accounts of one part of w (parts.h), in the arena. NULL if it has none. */
 Merlion__Waiting *waiting_pack(struct services *s, struct arena *a, const struct write *w, const struct write *part,
                                int64_t lifetime_ms);
 

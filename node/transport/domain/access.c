@@ -111,7 +111,6 @@ int access_get(const struct services *s, struct store_view *v, struct mail_acces
         return ERR_UNAVAILABLE;
     else if (memcmp(a_r->port, none, sizeof none) == 0)
         memcpy(a_r->port, s->access->port, sizeof a_r->port);
-    a_r->has_dav = a_r->port[MAIL_HTTPS] && store_view_format(v) >= STORE_FORMAT_DAV;
     return a_r->host[0] ? 0 : ERR_UNAVAILABLE;
 }
 

@@ -134,8 +134,6 @@ static void access_add(struct domain_records *r, const struct mail_access *a, in
         struct domain_record *jmap = domain_record_add(r, RECORD_SERVICE, "_jmap._tcp.", slice_str(a->host));
         jmap->port = a->port[MAIL_HTTPS];
         jmap->optional = true; /* a domain that passed the check before JMAP still does */
-    }
-    if (status == 0 && a->has_dav) {
         dav_add(r, a, "_caldavs._tcp.");
         dav_add(r, a, "_carddavs._tcp.");
     }

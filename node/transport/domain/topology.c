@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { FORMAT_SPF_INCLUDE = 6, LABEL_MAX = 63, NAME_TEXT_MAX = 253 };
+enum { LABEL_MAX = 63, NAME_TEXT_MAX = 253 };
 
 static const char no_domain[] = "unlisted.invalid"; /* gets only the routes and sources that all domains get */
 
@@ -35,7 +35,7 @@ int spf_include_check(struct store_view *v, const char *name, struct slice value
         return err_set(e, ERR_INVALID, "%s: expected one DNS name, such as _spf.example.org", name);
     if (store_domain_place(v, value) != DOMAIN_OUTSIDE)
         return err_set(e, ERR_INVALID, "%s: a mail domain has its own SPF record; put _spf. before the name", name);
-    return setting_format_check(v, name, FORMAT_SPF_INCLUDE, e);
+    return 0;
 }
 
 bool domain_address_is_loopback(const char *address)

@@ -215,14 +215,11 @@ bool relay_rule_find(struct slice networks, const char *client, struct relay_rul
 
 /* ---- validators ---- */
 
-/* Earlier releases reject the queue flag of relayed mail. */
-int relay_networks_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int relay_networks_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     struct err_detail why = {{0}};
     if (relay_networks_validate(value, &why) != 0)
         return err_set(e, ERR_INVALID, "%s: %s", name, why.text);
-    if (store_view_format(v) < STORE_FORMAT_DURABLE)
-        return err_set(e, ERR_INVALID, "%s requires a finalized upgrade: run mailctl upgrade finalize", name);
     return 0;
 }
 

@@ -13,8 +13,6 @@
 
 enum { SENDER_COMMENT_MAX = 200, NETWORK_IPV4_BITS = 96 /* of the prefix that maps IPv4 into IPv6 */ };
 
-enum { STORE_FORMAT_TRUST = 4 }; /* older builds read a trust entry as a block */
-
 /* A trust entry is an allow entry that also lets a list or forwarder pass on mail that fails DMARC. */
 enum sender_action { ENTRY_BLOCK, ENTRY_ALLOW, ENTRY_TRUST, ENTRY_ACTIONS };
 extern const char *const sender_action_names[ENTRY_ACTIONS];

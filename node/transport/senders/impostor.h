@@ -17,7 +17,7 @@
 #define IMPOSTOR_KEPT "keep, marked as a possible impostor"      /* in the trace, where no script acts */
 #define FORGERY_KEPT "stays in Junk, because From may be forged" /* in the trace, after a user's fileinto */
 
-enum { STORE_FORMAT_IMPOSTORS = 7, IMPOSTOR_EXCEPTIONS_MAX = 1000, IMPOSTOR_ADDRESSES_MAX = 4 /* of each field */ };
+enum { IMPOSTOR_EXCEPTIONS_MAX = 1000, IMPOSTOR_ADDRESSES_MAX = 4 /* of each field */ };
 
 extern const char *const impostor_reason_names[];
 const char *impostor_action_parse(struct slice name); /* the static name; NULL if there is no such action */

@@ -11,7 +11,7 @@
 #define SPOOFING_ATTRIBUTE "spoofing"
 #define SPOOFING_EXCEPT_ATTRIBUTE "spoofing-except"
 
-enum { STORE_FORMAT_SPOOFING = 4, SPOOFING_EXCEPTIONS_MAX = 100 };
+enum { SPOOFING_EXCEPTIONS_MAX = 100 };
 
 enum spoofing_action { SPOOFING_OFF, SPOOFING_JUNK, SPOOFING_REJECT, SPOOFING_ACTIONS };
 extern const char *const spoofing_action_names[SPOOFING_ACTIONS];

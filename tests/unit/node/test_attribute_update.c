@@ -114,7 +114,7 @@ static int setup(void **state)
 {
     (void)state;
     fx_open(&f);
-    fx_format(&f, STORE_FORMAT_ATTRIBUTES);
+    fx_format(&f, store_format_newest);
     task_queue_init(&home, no_wake, NULL);
     services.store = f.s;
     services.replication = (struct replication *)&trial; /* never dereferenced */

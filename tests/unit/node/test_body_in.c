@@ -133,7 +133,10 @@ static void expect_both(struct bench *b, struct slice text, struct slice octets_
 {
     struct stage_result *r = &b->ending.result;
     struct body_hash name = body_hash_of(text);
-    struct body_hash came = body_hash_of(octets_came);
+    struct fingerprint expected = {};
+    fingerprint_key_set(&expected, (uint8_t[FINGERPRINT_KEY_SIZE]){}); /* the bench is no member of a cluster */
+    fingerprint_feed(&expected, octets_came);
+    struct body_hash came = fingerprint_end(&expected);
     struct buf summary = {0};
     assert_int_equal(b->ending.status, 0);
     assert_true(body_hash_eq(&r->name, &name) && body_hash_eq(&r->came, &came));

@@ -5,6 +5,7 @@
 #include "node/identity/access/role_grant.h"
 #include "node/identity/access/token_record.h"
 #include "node/identity/directory/address_tenure.h"
+#include "store/safe_defaults.h"
 #include "tests/unit/store/support_state.h"
 
 #define GRANT_BYTES "\1\10\0\0\0helpdesk\1\1\7\0\0\0\0\0\0\0\11\0\0\0a.example"
@@ -32,27 +33,15 @@ static void attribute_put(struct attribute_owner owner, struct slice name, struc
     view_renew();
 }
 
-static int setup_with(uint32_t format)
+static int setup(void **)
 {
     fx_open(&f);
-    fx_format(&f, format);
+    fx_format(&f, STORE_FORMAT_SAFE_DEFAULTS - 1);
     assert_int_equal(fx_domain(&f, "a.example", ""), 0);
     ann = fx_user(&f, "ann@a.example", 0);
     attribute_put(owner_domain(SLICE_LITERAL("a.example")), SLICE_LITERAL(DOMAIN_ID_ATTRIBUTE),
                   SLICE_LITERAL("\7\0\0\0\0\0\0\0"));
     return 0;
-}
-
-static int setup(void **state)
-{
-    (void)state;
-    return setup_with(STORE_FORMAT_ATTRIBUTES);
-}
-
-static int setup_format_4(void **state)
-{
-    (void)state;
-    return setup_with(STORE_FORMAT_ADMISSION);
 }
 
 static int teardown(void **state)
@@ -113,11 +102,14 @@ static void only_the_exact_link_works_until_it_expires(void **state)
     char text[LINK_SECRET_SIZE];
     struct store_account account;
     struct link link;
-    struct buf stored = {0};
+    struct buf made = {0}, stored = {0};
     (void)state;
     assert_int_equal(store_account_get(v, ann, &account), 0);
-    link_generate(v, &(struct link_request){LINK_RESET, &account, ann, {0}, 1, EXPIRES_MS}, text, &stored);
-    assert_memory_equal(buf_slice(&stored).p, "\1\2\x88\x13\0\0\0\0\0\0", buf_len(&stored) - BODY_HASH_SIZE);
+    link_generate(v, &(struct link_request){LINK_RESET, &account, 0, {0}, 1, EXPIRES_MS}, text, &made);
+    /* The record of version 1, which releases before 0.5.0 stored, ends with the hash. */
+    buf_append_slice(&stored, SLICE_LITERAL("\1\2\x88\x13\0\0\0\0\0\0"));
+    buf_append_slice(&stored, slice_first(slice_from(buf_slice(&made), buf_len(&stored)), BODY_HASH_SIZE));
+    buf_close(&made);
     attribute_put(link_owner(ann), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&stored));
     struct slice secret = slice_str(text);
     assert_int_equal(link_find(v, secret, CLIENT, EXPIRES_MS - 1, &link), 0);
@@ -152,8 +144,7 @@ static void a_token_names_its_maker(void **state)
     buf_close(&stored);
 }
 
-/* The link above was made before format 4, and has the earlier form although it has a maker. */
-static void from_format_4_a_link_ends_with_a_restore(void **state)
+static void a_link_ends_with_a_restore(void **state)
 {
     char text[LINK_SECRET_SIZE];
     struct link link;
@@ -191,7 +182,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_the_exact_token_works_until_it_expires, setup, teardown),
         cmocka_unit_test_setup_teardown(only_the_exact_link_works_until_it_expires, setup, teardown),
         cmocka_unit_test_setup_teardown(a_token_names_its_maker, setup, teardown),
-        cmocka_unit_test_setup_teardown(from_format_4_a_link_ends_with_a_restore, setup_format_4, teardown),
+        cmocka_unit_test_setup_teardown(a_link_ends_with_a_restore, setup, teardown),
         cmocka_unit_test_setup_teardown(a_grant_without_domains_left_stays_confined, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
 /* The directory sync's planner, with its commands applied to a real store. */
+#include "store/safe_defaults.h"
 #include "tests/unit/store/support_attributes.h"
 #include "tests/unit/store/support_sieve.h"
 
@@ -28,7 +29,7 @@ static int setup(void **state)
 {
     struct rig *r = *state = mem_zalloc(sizeof *r);
     fx_open(&r->f);
-    fx_format(&r->f, STORE_FORMAT_ATTRIBUTES);
+    fx_format(&r->f, STORE_FORMAT_SAFE_DEFAULTS - 1);
     assert_int_equal(fx_domain(&r->f, "a.org", ""), 0);
     assert_int_equal(fx_domain(&r->f, "b.org", ""), 0);
     r->options = (struct sync_options){.domain = "a.org", .password = "unknown"};
@@ -404,17 +405,10 @@ static void a_missing_enabled_attribute_locks_unless_all_lack_it(void **state)
     EXPECT("1 ann ^; 2 bob; 3 eve", "ann#1(no-login) bob#2 eve#3");
 }
 
-static void the_reason_for_a_lock_waits_for_its_format(void **state)
+static void the_reason_for_a_lock_is_recorded(void **state)
 {
     struct rig *r = *state;
     EXPECT("1 ann %", "ann#1(no-login)");
-    assert_string_equal(fx_attributes(&r->f, "1", "directory.r", ""), "");
-    Merlion__FormatRaise op = MERLION__FORMAT_RAISE__INIT;
-    COMMAND(c, format_raise, FORMAT_RAISE, op);
-    op.format = STORE_FORMAT_DIRECTORY_STATUS;
-    fx_format(&r->f, op.format);
-    assert_int_equal(fx_run(&r->f, &c), 0);
-    synced(r, "1 ann %");
     assert_string_equal(fx_attributes(&r->f, "1", "directory.r", ""), "directory.reason=expired");
     EXPECT("1 ann", "ann#1");
     assert_string_equal(fx_attributes(&r->f, "1", "", ""), "directory.id=1");
@@ -917,7 +911,7 @@ int main(void)
         TEST(tokens_do_not_follow_an_address),
         TEST(an_unknown_state_changes_no_lock),
         TEST(a_missing_enabled_attribute_locks_unless_all_lack_it),
-        TEST(the_reason_for_a_lock_waits_for_its_format),
+        TEST(the_reason_for_a_lock_is_recorded),
         TEST(the_order_of_addresses_means_nothing),
         TEST(a_disabled_duplicate_gives_way),
         TEST(local_accounts_are_adopted),

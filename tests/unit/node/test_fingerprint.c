@@ -19,22 +19,14 @@ static struct slice message(void)
 static struct body_hash digest(const uint8_t *key, size_t split)
 {
     struct fingerprint f = {0};
-    if (key)
-        fingerprint_key_set(&f, key);
+    fingerprint_key_set(&f, key);
     fingerprint_feed(&f, slice_first(message(), split));
     fingerprint_feed(&f, slice_from(message(), split));
     return fingerprint_end(&f);
 }
 
-static void without_a_key_it_is_sha256(void **state)
-{
-    (void)state;
-    struct body_hash have = digest(NULL, 7), want = body_hash_of(message());
-    assert_true(body_hash_eq(&have, &want));
-}
-
 /* The tag is that of AESGCM in Python's cryptography package. */
-static void with_a_key_it_is_gmac(void **state)
+static void it_is_gmac(void **state)
 {
     (void)state;
     struct body_hash want = {0}, have;
@@ -50,8 +42,7 @@ static void with_a_key_it_is_gmac(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_a_key_it_is_sha256),
-        cmocka_unit_test(with_a_key_it_is_gmac),
+        cmocka_unit_test(it_is_gmac),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,7 +48,7 @@ static void keywords_that_messages_have_count(void **state)
     uint64_t a = fx_user(&b->f, "a@x.org", 0), plain = fx_mailbox(&b->f, a, "INBOX"),
              marked = fx_mailbox(&b->f, a, "Sent");
     assert_int_equal(fx_append(&b->f, marked, 1, 8, 0, NULL), 0);
-    assert_int_equal(fx_keywords(&b->f, marked, "1:8", NARROW_KEYWORDS_MAX), 0);
+    assert_int_equal(fx_keywords(&b->f, marked, "1:8", 64), 0);
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         assert_false(is_large(b, kinds[i], plain, 8));
         assert_true(is_large(b, kinds[i], plain, 9));

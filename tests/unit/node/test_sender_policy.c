@@ -1,4 +1,5 @@
 /* Block and allow entries, and the senders of distribution lists, against a real store. */
+#include "store/safe_defaults.h"
 #include "tests/unit/store/support_attributes.h"
 
 #include "node/transport/senders/entry.h"
@@ -10,7 +11,7 @@ enum { ANN = 1, BOB, CY, DI };
 static void world_open(struct fx *f)
 {
     fx_open(f);
-    fx_format(f, STORE_FORMAT_ATTRIBUTES);
+    fx_format(f, STORE_FORMAT_SAFE_DEFAULTS - 1);
     assert_int_equal(fx_domain(f, "a.org", ""), 0);
     assert_int_equal(fx_user(f, "ann@a.org", 0), ANN);
     assert_int_equal(fx_user(f, "bob@a.org", 0), BOB);

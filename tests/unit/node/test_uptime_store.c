@@ -45,7 +45,7 @@ static int setup(void **state)
     (void)state;
     assert_int_equal(store_open(folder_make(), &(struct store_options){.no_sync = true}, &store, &e), 0);
     assert_int_equal(store_view_open(store, &view), 0);
-    raise.format = STORE_FORMAT_UPTIME;
+    raise.format = store_format_newest;
     c.op_case = MERLION__COMMAND__OP_FORMAT_RAISE;
     c.format_raise = &raise;
     apply(c);
@@ -128,9 +128,7 @@ static void test_passes_of_an_earlier_release(void **state)
     uptime_store_merge(view, buf_slice(&series), &arena, attributes_command(&arena, &c));
     apply(c);
     assert_memory_equal(history_of(&p, &plan).has_passed, ((bool[PROBE_PROTOCOLS]){true, true}), PROBE_PROTOCOLS);
-    probe_passes_add(&p, &plan, PROBE_IMAP, true);
     assert_false(history_of(&p, &plan).needs_tag[PROBE_IMAP]);
-    plan.is_finalized = true;
     probe_passes_add(&p, &plan, PROBE_IMAP, true);
     assert_true(history_of(&p, &plan).needs_tag[PROBE_IMAP]);
     plan.public_address = false;

@@ -1,4 +1,5 @@
 /* Web logins: their stored form, their limits, and what ends them in a real store. */
+#include "store/safe_defaults.h"
 #include "tests/unit/store/support_attributes.h"
 
 #include "node/identity/auth/second_factor.h"
@@ -217,7 +218,7 @@ static void the_stamp_follows_what_a_login_depends_on(void **state)
     struct fx f;
     (void)state;
     fx_open(&f);
-    fx_format(&f, STORE_FORMAT_ATTRIBUTES);
+    fx_format(&f, STORE_FORMAT_SAFE_DEFAULTS - 1);
     assert_int_equal(fx_domain(&f, "a.org", ""), 0);
     assert_int_equal(fx_user(&f, ANN, 0), 1);
     uint64_t stamp = stamp_of(&f);
@@ -246,7 +247,7 @@ static void the_stamp_follows_what_a_login_depends_on(void **state)
 static void open_with_ann(struct fx *f)
 {
     fx_open(f);
-    fx_format(f, STORE_FORMAT_SECOND_FACTOR);
+    fx_format(f, STORE_FORMAT_SAFE_DEFAULTS - 1);
     assert_int_equal(fx_domain(f, "a.org", ""), 0);
     assert_int_equal(fx_user(f, ANN, 0), 1);
 }

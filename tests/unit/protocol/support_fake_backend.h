@@ -33,7 +33,6 @@ struct fake_backend {
     unsigned fail_n[FAKE_OPS];
     const char *token;      /* the one valid access token; NULL: no domain accepts tokens */
     uint64_t token_account; /* whose it is */
-    bool narrow_limits;     /* the cluster runs an older format */
     bool has_limits;        /* strangers may do what is left here */
     unsigned traffic_left[TRAFFIC_KINDS];
     int admit_status;   /* what admit() answers */

@@ -211,11 +211,6 @@ static void mailbox_range(struct backend_view *v, struct name_range range, size_
     mailbox_each(v, range_filter_pass, &(struct range_filter){range, rows_left, each, arg});
 }
 
-static bool narrow_limits(struct backend_view *v)
-{
-    return of(v)->fb->narrow_limits;
-}
-
 static struct message_info message_shown(const struct backend_view *v, struct message_info m)
 {
     m.thread = v->threads ? m.thread : 0;
@@ -312,7 +307,6 @@ static const struct backend_view_ops view_ops = {
     .unseen = unseen,
     .mailbox_each = mailbox_each,
     .mailbox_range = mailbox_range,
-    .narrow_limits = narrow_limits,
     .sharer_each = sharer_each,
     .rights_each = rights_each,
     .note_each = note_each,

@@ -595,15 +595,10 @@ static void test_limits_named(void **state)
     fb->fail_n[FAKE_WRITE] = 1;
     imap_client_talk(&c, "a SETACL Sent ann@example.org lr\r\n",
                      "a NO [OVERQUOTA] More than 1048576 bytes of annotations and ACLs in an account\r\n");
-    fb->narrow_limits = true;
-    fb->fail_status[FAKE_WRITE] = ERR_TOOBIG;
-    fb->fail_n[FAKE_WRITE] = 1;
-    imap_client_talk(&c, "a COPY 1 Sent\r\n",
-                     "a NO [LIMIT] More than 64 keywords or 16777216 messages in a mailbox\r\n");
     fb->fail_status[FAKE_WRITE] = ERR_INVALID;
     fb->fail_n[FAKE_WRITE] = 1;
     imap_client_talk(&c, "a CREATE One\r\n",
-                     "a NO [CANNOT] Mailbox name is invalid, or has more than 255 bytes or 20 levels\r\n");
+                     "a NO [CANNOT] Mailbox name is invalid, or has more than 1000 bytes or 20 levels\r\n");
     imap_client_close(&c);
 }
 

@@ -207,9 +207,6 @@ static void backend_failures(void **state)
     f.c.fb->fail_n[FAKE_SYNC] = 2;
     client_expect(&f.c, "LISTSCRIPTS\r\n", "NO (TRYLATER) …");
     client_expect(&f.c, "GETSCRIPT \"a\"\r\n", "NO (TRYLATER) …");
-    f.scripts.available = ERR_VERSION;
-    client_expect(&f.c, PUT, "NO (TRYLATER) \"Sieve is not available until…");
-    f.scripts.available = 0;
     f.scripts.write_status = ERR_NOSPACE;
     client_expect(&f.c, PUT, "NO (TRYLATER) …");
     f.scripts.write_status = ERR_TIMEOUT;

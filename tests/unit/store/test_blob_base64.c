@@ -9,6 +9,7 @@
 #include "store/bodies/block.h"
 #include "store/bodies/record.h"
 
+#include <lz4.h>
 #include <openssl/evp.h>
 
 static uint64_t seed = 1;
@@ -57,14 +58,13 @@ static void attachment_append(struct buf *out, enum content kind, size_t n, size
 }
 
 /* Returns the stored length. All buffers have their exact sizes, for ASan. */
-static size_t round_trip(struct slice content, bool base64)
+static size_t round_trip(struct slice content)
 {
     struct bytes *in = bytes_copy(content), *back = bytes_new(content.n);
     uint8_t *out = mem_alloc(block_encode_room(content.n));
-    size_t n = block_encode(bytes_slice(in), base64, out);
+    size_t n = block_encode(bytes_slice(in), out);
     struct bytes *stored = bytes_copy(slice_make(out, n));
     assert_true(n <= content.n && n * BLOCK_RATIO_MAX >= content.n);
-    assert_true(base64 || !block_is_base64(bytes_slice(stored), content.n));
     assert_int_equal(block_decode(bytes_slice(stored), back->p, back->n), 0);
     assert_true(slice_eq(bytes_slice(back), content));
     bytes_unref(&in);
@@ -86,7 +86,7 @@ static void golden_bytes(void **state)
     buf_append_slice(&want, SLICE_LITERAL("\1\1\xc0\0\0\0"));
     buf_append_slice(&want, slice_first(buf_slice(&data), 192));
     buf_append_slice(&want, SLICE_LITERAL("\4\0\0\0\x40\0\0\0\4\0\0\0a:\r\nwA==\r\n"));
-    assert_true(slice_eq(slice_make(out, block_encode(buf_slice(&text), true, out)), buf_slice(&want)));
+    assert_true(slice_eq(slice_make(out, block_encode(buf_slice(&text), out)), buf_slice(&want)));
     assert_int_equal(block_decode(buf_slice(&want), back, buf_len(&text)), 0);
     assert_memory_equal(back, buf_slice(&text).p, buf_len(&text));
     buf_close(&data);
@@ -173,7 +173,7 @@ static void every_alignment(void **state)
         for (size_t from = 0; from < 60 + widths[i]; from++)
             for (size_t cut = 0; cut < widths[i] + 4; cut++) {
                 struct slice part = slice_from(slice_first(buf_slice(&text), buf_len(&text) - cut), from);
-                assert_true(round_trip(part, true) < part.n * 7 / 8);
+                assert_true(round_trip(part) < part.n * 7 / 8);
             }
         buf_close(&text);
     }
@@ -189,8 +189,10 @@ static void sizes(void **state)
         attachment_append(&text, kind, 100000, widths[i / CONTENTS]);
         for (size_t n = 500; n <= BLOB_BLOCK; n = n == 32000 ? BLOB_BLOCK : 4 * n) {
             struct slice block = slice_first(slice_from(buf_slice(&text), 333), n);
-            size_t stored = round_trip(block, true);
-            assert_true(stored <= round_trip(block, false));
+            size_t stored = round_trip(block);
+            char plain[LZ4_COMPRESSBOUND(BLOB_BLOCK)];
+            assert_true(stored <=
+                        (size_t)LZ4_compress_default((const char *)block.p, plain, (int)block.n, sizeof plain));
             assert_true(n < BLOB_BLOCK || kind != NOISE || stored < n * 77 / 100);
         }
         buf_close(&text);
@@ -208,7 +210,7 @@ static void mixed_and_irregular_blocks(void **state)
         struct bytes *block = bytes_copy(slice_first(buf_slice(&text), BLOB_BLOCK - draw(2) * draw(BLOB_BLOCK)));
         for (unsigned n = draw(20); n > 0; n--)
             block->p[draw((uint32_t)block->n)] = (uint8_t) "\r\n= A\xff"[draw(7)];
-        round_trip(bytes_slice(block), true);
+        round_trip(bytes_slice(block));
         bytes_unref(&block);
         buf_close(&text);
     }
@@ -220,7 +222,7 @@ static void more_runs_than_the_table_holds(void **state)
     struct buf data = content_make(NOISE, BLOB_BLOCK), text = {0};
     for (size_t i = 0; buf_len(&text) < BLOB_BLOCK; i++)
         lines_append(&text, slice_make(buf_slice(&data).p + 200 * i, 192 + i % 2 * 3), 1000);
-    assert_true(round_trip(slice_first(buf_slice(&text), BLOB_BLOCK), true) < BLOB_BLOCK * 82 / 100);
+    assert_true(round_trip(slice_first(buf_slice(&text), BLOB_BLOCK)) < BLOB_BLOCK * 82 / 100);
     buf_close(&data);
     buf_close(&text);
 }
@@ -234,7 +236,7 @@ static void corrupt_blocks(void **state)
     attachment_append(&text, NOISE, 300, 64);
     size_t n = buf_len(&text);
     uint8_t *out = mem_alloc(block_encode_room(n)), *back = mem_alloc(n);
-    struct bytes *stored = bytes_copy(slice_make(out, block_encode(buf_slice(&text), true, out)));
+    struct bytes *stored = bytes_copy(slice_make(out, block_encode(buf_slice(&text), out)));
     size_t table = 6 + get_le32(stored->p + 2);
     assert_int_equal(stored->p[1], 2);
     for (size_t cut = 0; cut < stored->n; cut++)
@@ -253,29 +255,20 @@ static void corrupt_blocks(void **state)
     buf_close(&text);
 }
 
-static void records_follow_the_format(void **state)
+static void records(void **state)
 {
     (void)state;
     struct buf text = {0};
     attachment_append(&text, NOISE, 200000, 76);
     struct slice body = buf_slice(&text);
     struct body_hash hash = body_hash_of(body);
-    struct bytes *plain = blob_encode(&hash, body), *old = blob_encode_for(&hash, body, STORE_FORMAT_BASE64 - 1);
-    struct bytes *record = blob_encode_for(&hash, body, STORE_FORMAT_BASE64), *part;
+    struct bytes *record = blob_encode(&hash, body), *part;
     uint64_t size;
-    assert_true(slice_eq(bytes_slice(old), bytes_slice(plain)) && old->n > body.n * 99 / 100);
     assert_int_equal(blob_record_verify(bytes_slice(record)), 0);
     assert_int_equal(record_range(bytes_slice(record), BLOB_BLOCK, 1, &part, &size), 0);
     assert_int_equal(part->n, BLOB_BLOCK);
     assert_memory_equal(part->p, slice_from(body, BLOB_BLOCK).p, BLOB_BLOCK);
-    blob_record_downgrade(&record, STORE_FORMAT_BASE64);
     assert_true(record->n < 201000);
-    blob_record_keep(record, 77);
-    blob_record_keep(old, 77);
-    blob_record_downgrade(&record, STORE_FORMAT_BASE64 - 1);
-    assert_true(slice_eq(bytes_slice(record), bytes_slice(old)));
-    bytes_unref(&plain);
-    bytes_unref(&old);
     bytes_unref(&record);
     bytes_unref(&part);
     buf_close(&text);
@@ -293,7 +286,7 @@ int main(void)
         cmocka_unit_test(mixed_and_irregular_blocks),
         cmocka_unit_test(more_runs_than_the_table_holds),
         cmocka_unit_test(corrupt_blocks),
-        cmocka_unit_test(records_follow_the_format),
+        cmocka_unit_test(records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -25,11 +25,9 @@ window.addEventListener("beforeunload", event => pendingWrites > 0 && event.prev
 /**
  * @param {number} status
  * @param {Partial<Answer>} [answer]
- * @returns {Problem} whose code is the failed precondition, such as "no-uid-conflict", or else one of CODES, "version" or "unavailable"
+ * @returns {Problem} whose code is the failed precondition, such as "no-uid-conflict", or else one of CODES or "unavailable"
  */
 export function davProblem(status, { text = "", root } = {}) {
-  if (status === 503 && /finaliz/.test(text))
-    return new Problem(400, "version", ...errorTexts("version"));
   const condition = root?.localName === "error" ? root.firstElementChild?.localName : undefined;
   const code = /^(valid|supported)-/.test(condition ?? "") ? "invalid" : condition?.startsWith("max-") ? "toobig" : CODES[status];
   const general = code ?? (status >= 500 ? "unavailable" : "invalid");

@@ -43,9 +43,9 @@ export function discover() {
   });
 }
 
-/** @returns {Promise<boolean>} false if DAV is switched off, or waits for the end of an upgrade. An outage is thrown */
+/** @returns {Promise<boolean>} false if DAV is switched off. An outage is thrown */
 export function isDavAvailable() {
-  return discover().then(() => true, error => ["disabled", "version"].includes(error.code) ? false : Promise.reject(error));
+  return discover().then(() => true, error => error.code === "disabled" ? false : Promise.reject(error));
 }
 
 /** @param {string} href */

@@ -8,7 +8,7 @@ import { on } from "../events.js";
 import { call, getEmails, readOnlySince } from "../jmap.js";
 import { coalesced } from "../live.js";
 import { mailbox, mailboxes } from "../mailboxes.js";
-import { sampling, threadMembers } from "../threads.js";
+import { SAMPLING, threadMembers } from "../threads.js";
 import { messageCard } from "./card.js";
 import { prefetch } from "./content.js";
 
@@ -130,7 +130,7 @@ export class Conversation {
     const threadId = this.#summary(emailId)?.threadId;
     if (!conversation || !threadId || this.#cachedThread())
       return;
-    const { list: threads } = await call("Thread/get", { accountId, ids: [threadId], ...sampling() }, { signal: this.#signal });
+    const { list: threads } = await call("Thread/get", { accountId, ids: [threadId], ...SAMPLING }, { signal: this.#signal });
     await this.#fetchSummaries(threads[0]?.emailIds ?? []);
     remember(accountId, { threads });
   }

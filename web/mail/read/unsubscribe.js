@@ -6,15 +6,13 @@ import { dialog } from "../../lib/dialogs.js";
 import { fill, h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { displayName } from "../format.js";
-import { call, jmapSession } from "../jmap.js";
+import { call } from "../jmap.js";
 import { notify } from "../toasts.js";
 import { safeLink } from "./sanitize.js";
 import { ownAddress } from "./sender.js";
 
 /** @typedef {import("./content.js").Message} Message */
 /** @typedef {{explanation: string, control: HTMLElement}} Offer */
-
-const CAPABILITY = "https://merlion.invalid/jmap/unsubscribe";
 
 /**
  * @param {URL | undefined} url
@@ -52,7 +50,7 @@ function offersOf(message, confirm, close) {
   const urls = (content["header:List-Unsubscribe:asURLs"] ?? []).filter(safeLink).map(url => new URL(url));
   const [page, mail] = [urls.find(url => url.protocol.startsWith("http")), mailOf(urls.find(url => url.protocol === "mailto:"))];
   const secure = urls.find(url => url.protocol === "https:");
-  const isOneClick = CAPABILITY in jmapSession().capabilities && content["header:List-Unsubscribe-Post"] !== null;
+  const isOneClick = content["header:List-Unsubscribe-Post"] !== null;
   return [
     secure && isOneClick && {
       explanation: t("The mail server asks {host} to remove you from this list.", { host: secure.hostname }),

@@ -10,7 +10,7 @@
 #define METHOD "acme.challenge"
 #define PREFIX "pair.challenge/"
 
-enum { STORE_FORMAT_CHALLENGES = 6, KEY_SIZE = sizeof PREFIX + 16 };
+enum { KEY_SIZE = sizeof PREFIX + 16 };
 
 struct challenge {
     struct slice name, token, authorization;
@@ -75,9 +75,7 @@ static int challenge_admit(struct pair_request *r)
     int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
-    if (store_view_format(v) < STORE_FORMAT_CHALLENGES)
-        rc = err_set(&r->why, ERR_VERSION, "its upgrade is not finalized");
-    else if (!is_shared(v, c.name))
+    if (!is_shared(v, c.name))
         rc = err_set(&r->why, ERR_DENIED, "its certificates.shared lacks this name");
     store_view_close(&v);
     return rc;

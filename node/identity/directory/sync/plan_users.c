@@ -152,7 +152,7 @@ static void held_lock_add(struct sync_held_locks *locks, const struct user *u)
 
 static void state_plan(struct update *update, const char *state, enum ldap_status status)
 {
-    bool dated = status > LDAP_DISABLED && store_view_format(update->planner->view) >= STORE_FORMAT_DIRECTORY_STATUS;
+    bool dated = status > LDAP_DISABLED;
     update_attribute(update, ATTRIBUTE_DIRECTORY_STATE, slice_str(state), state[0] ? state : "enabled");
     update_attribute(update, ATTRIBUTE_DIRECTORY_REASON, slice_str(dated ? ldap_status_names[status] : ""),
                      dated ? ldap_status_names[status] : NULL);

@@ -331,8 +331,7 @@ static void failure_record(struct session *s, bool failing)
     struct store_view *v;
     if (buf_len(&s->config) == 0 || view_open(s, &v))
         return;
-    bool changes = store_view_format(v) >= STORE_FORMAT_DIRECTORY_STATUS &&
-                   failing != (attribute_value(v, owner, ATTRIBUTE_DIRECTORY_FAILING).n > 0);
+    bool changes = failing != (attribute_value(v, owner, ATTRIBUTE_DIRECTORY_FAILING).n > 0);
     store_view_close(&v);
     if (!changes)
         return;

@@ -163,7 +163,7 @@ struct imip *imip_begin(struct worker_backend *worker, const struct write *w, co
     (void)mime_summary_open(buf_slice(&message->result.summary), &r);
     mime_record_read(&r, 0, &root);
     if (!part_find(&r, &root, &part) || part.body_n > ENCODED_MAX || root.header_n > HEADER_MAX ||
-        !worker->services->scheduling || store_format(worker->services->store) < STORE_FORMAT_DAV)
+        !worker->services->scheduling)
         return NULL;
     struct imip *m = mem_alloc(sizeof *m);
     *m = (struct imip){
@@ -236,7 +236,7 @@ static void accounts_list(struct imip *m, struct store_view *v, const Merlion__C
         (!store_domain_form(&m->arena, domain_part(m->job.from), &domain) ||
          store_domain_place(v, domain) != DOMAIN_OUTSIDE))
         return;
-    if (!m->is_reply && d->submitter && !is_implicit && store_view_format(v) >= STORE_FORMAT_MEETINGS)
+    if (!m->is_reply && d->submitter && !is_implicit)
         buf_put_u64(out, d->submitter); /* for the organizer's own calendar */
     for (size_t i = 0; i < d->n_accounts; i++)
         if (d->accounts[i] != d->submitter && is_kept(v, d, i) &&

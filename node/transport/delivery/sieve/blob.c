@@ -70,7 +70,7 @@ int sieve_blob_parse(struct sieve_blob *b)
 
 static void build_begin(struct sieve_blob *b)
 {
-    b->stage = stage_new(STORE_FORMAT_SIEVE, 0, NULL); /* scripts run only once it is active */
+    b->stage = stage_new(0, NULL);
     b->size = buf_len(&b->front) + (b->source ? b->source->size - b->source_at : 0);
 }
 

@@ -66,8 +66,7 @@ bool sieve_delivery_wanted(struct store *store, const struct write *w, uint64_t 
     }
     for (const struct delivery_target *t = w->envelope->targets; t < w->envelope->targets + w->account_n; t++)
         wanted |= t->needs_original || t->impostor.edits_header || t->dropped;
-    if (store_view_format(v) >= STORE_FORMAT_SIEVE)
-        *index_r = store_view_index(v);
+    *index_r = store_view_index(v);
     store_view_close(&v);
     return wanted;
 }

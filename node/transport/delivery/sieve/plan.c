@@ -146,9 +146,7 @@ bool sieve_target_applies(struct store_view *v, const struct write *w, unsigned 
     const struct delivery_target *t = &w->envelope->targets[target];
     if (t->dropped)
         return true;
-    return t->address &&
-           (store_sieve_applies(v, w->accounts[target]) ||
-            ((t->needs_original || t->impostor.edits_header) && store_view_format(v) >= STORE_FORMAT_SIEVE));
+    return t->address && (store_sieve_applies(v, w->accounts[target]) || t->needs_original || t->impostor.edits_header);
 }
 
 static void root_begin(struct sieve_delivery *d)

@@ -156,7 +156,6 @@ static Merlion__Enqueue *enqueue_make(struct sieve_delivery *d, const struct out
         r->remote[i].alias = o->alias;
     }
     Merlion__Enqueue *e = command_enqueue_pack(&d->arena, &w);
-    command_enqueue_downgrade(e, store_view_format(d->store));
     e->flags |= o->flags;
     e->expires_ms = expiry_of(d);
     return e;
@@ -212,7 +211,7 @@ static Merlion__SieveSend *send_add(struct sieve_delivery *d, struct visit *v, c
     memcpy(deliver->accounts, r->accounts, r->account_n * sizeof *deliver->accounts);
     if (r->remote_n)
         deliver->enqueue = enqueue_make(d, o);
-    if (r->account_n && store_view_format(d->store) >= STORE_FORMAT_WAITING)
+    if (r->account_n)
         deliver->waiting = waiting_make(d, o);
     send->deliver = deliver;
     send->body = o->body == v->body && v->parent ? 0 : o->body->number;

@@ -10,8 +10,7 @@ bool checks_dmarc_reports_enabled(struct services *s)
     struct store_view *v;
     if (store_view_open(s->store, &v))
         return false;
-    bool enabled =
-        store_view_format(v) >= STORE_FORMAT_DURABLE && setting_equals(v, SETTING_CHECK_DMARC_REPORTS, "yes");
+    bool enabled = setting_equals(v, SETTING_CHECK_DMARC_REPORTS, "yes");
     store_view_close(&v);
     return enabled;
 }

@@ -12,7 +12,7 @@
 #define RSPAMD_FILE "/etc/rspamd/local.d/redis.conf"
 #define RSPAMD_MARK "# Written by merlion-setup."
 
-enum { FILTER_TEST_FORMAT = 7, SIGNATURES_DAYS_MAX = 7, DAY_S = 24 * 3600, CVD_HEADER_SIZE = 512, CVD_FIELDS = 9 };
+enum { SIGNATURES_DAYS_MAX = 7, DAY_S = 24 * 3600, CVD_HEADER_SIZE = 512, CVD_FIELDS = 9 };
 
 static struct slice address_of(struct slice milter)
 {
@@ -123,7 +123,7 @@ bool checks_filter_misses_pattern(struct checks *c)
     return c->filter && filter_breaker(c->filter)->gets_pattern && filter_breaker(c->filter)->misses_pattern;
 }
 
-int filter_test_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int filter_test_setting_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     struct slice word, rest = value;
     while (!slice_eq(value, SLICE_LITERAL("none")) && setting_word_next(&rest, &word)) {
@@ -137,7 +137,7 @@ int filter_test_setting_check(struct store_view *v, const char *name, struct sli
                            "inet:127.0.0.1:7357",
                            name);
     }
-    return setting_format_check(v, name, FILTER_TEST_FORMAT, e);
+    return 0;
 }
 
 int spam_milters_setting_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)

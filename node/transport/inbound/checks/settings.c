@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-enum { NETWORK_TEXT_MAX = 64, GATEWAYS_FORMAT = 6 /* nodes of earlier releases would ignore the setting */ };
+enum { NETWORK_TEXT_MAX = 64 };
 static const char *const obeying[] = {[OBEY_WISHES] = "obey", [OBEY_JUNK] = "junk", [OBEY_MARK] = "mark"};
 
 bool setting_word_next(struct slice *rest, struct slice *word_r)
@@ -177,7 +177,7 @@ int networks_setting_check(struct store_view *v, const char *name, struct slice 
     return 0;
 }
 
-int gateways_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int gateways_setting_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     struct slice word;
     struct network n;
@@ -186,7 +186,7 @@ int gateways_setting_check(struct store_view *v, const char *name, struct slice 
             return err_set(e, ERR_INVALID,
                            "%s: expected NETWORK=AUTHSERV-ID, such as 192.0.2.7=mx.example.org, but got %.*s", name,
                            (int)slice_first(word, NETWORK_TEXT_MAX).n, (const char *)word.p);
-    return setting_format_check(v, name, GATEWAYS_FORMAT, e);
+    return 0;
 }
 
 int except_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)

@@ -125,8 +125,7 @@ void report_day_letter_send(struct report_day *d, const char *report_id, const s
     struct letter *l = &d->letter;
     Merlion__Command m = MERLION__COMMAND__INIT;
     letter_end(l);
-    if (store_format(d->all->ground->services->store) >= STORE_FORMAT_VERDICT)
-        verdict_summary_set(&l->summary, &(struct sender_verdict){.result = VERDICT_LOCAL});
+    verdict_summary_set(&l->summary, &(struct sender_verdict){.result = VERDICT_LOCAL});
     snprintf(d->id, sizeof d->id, "%s-%s", d->all->kind->name, report_id);
     l->id = d->id;
     l->flags = QUEUE_REPORT;

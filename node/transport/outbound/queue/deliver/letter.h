@@ -21,7 +21,7 @@ struct letter {
     /* For the command. */
     const char *id;      /* the transaction's, for people */
     uint32_t flags;      /* QUEUE_NOTICE … */
-    struct slice alias;  /* its postmaster is told if the letter fails. Empty before format 3 */
+    struct slice alias;  /* its postmaster is told if the letter fails */
     int64_t now_ms;      /* when it was written */
     int64_t lifetime_ms; /* for how long it is tried */
     int64_t until_ms;    /* its body was sent ahead, and is kept until then (struct body_put); 0: it was not */
@@ -33,7 +33,7 @@ void letter_end(struct letter *l);   /* its name, summary and record. Any thread
 /* In a, as long as l is there. all_inline: its record rides along, whatever its size. */
 Merlion__Deliver *letter_pack(struct letter *l, bool all_inline, struct arena *a);
 /* The same recipients get the message of a queue item, unchanged and by reference to its body. Valid only as a notice
- * in an outcome of that item, from format 3 on. */
+ * in an outcome of that item. */
 Merlion__Deliver *letter_pack_original(struct letter *l, const struct store_queue_item *i, struct arena *a);
 void letter_close(struct letter *l); /* all zero is an empty one */
 

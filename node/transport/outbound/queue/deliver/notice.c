@@ -30,7 +30,6 @@ struct notice {
     Merlion__Place **junk; /* for a message that is junk: its place in each of the letter's accounts */
     bool spans_domains;    /* as in struct notice_route */
     bool ready;            /* to go along */
-    bool bounded;          /* the state machine checks the allowance, which parallel attempts could exceed together */
 };
 
 void notice_free(struct notice **np)
@@ -117,7 +116,8 @@ void notice_pack(struct notice *n, Merlion__QueueLegOutcome *o)
         o->notices[1]->n_places = l->account_n;
         o->notices[1]->enqueue = NULL;
     }
-    for (size_t i = 0; n->bounded && i < o->n_notices; i++) {
+    /* The state machine checks the allowance, which parallel attempts could exceed together. */
+    for (size_t i = 0; i < o->n_notices; i++) {
         o->notices[i]->waiting = arena_alloc(a, sizeof *o->notices[i]->waiting);
         merlion__waiting__init(o->notices[i]->waiting);
         if (n->attempt->i.flags & QUEUE_LOCAL)
@@ -215,7 +215,7 @@ static bool recipients_fill(struct notice *n, const int *kinds)
     return failed;
 }
 
-static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms, bool durable)
+static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms)
 {
     const struct store_queue_item *i = &n->attempt->i;
     bool failed = recipients_fill(n, kinds);
@@ -230,8 +230,7 @@ static void dsn_fill(struct notice *n, const int *kinds, int64_t now_ms, bool du
     n->dsn.full = failed && n->dsn.original.n == i->size - i->skip &&
                   ((i->flags & QUEUE_RET_FULL) || i->account == 0 || is_last_copy);
     n->dsn.full_max = FULL_MAX;
-    n->dsn.separate =
-        durable && failed && is_last_copy && !dsn_is_full(&n->dsn) && (!n->junk || n->letter.account_n > 0);
+    n->dsn.separate = failed && is_last_copy && !dsn_is_full(&n->dsn) && (!n->junk || n->letter.account_n > 0);
     n->dsn.is_junk = n->junk != NULL;
     n->dsn.utf8 = dsn_needs_utf8(&n->dsn, i->flags & QUEUE_UTF8);
     random_id(n);
@@ -253,25 +252,17 @@ static void trace_note(const struct notice *n)
 
 struct notice *notice_new(struct attempt *a, const int *kinds, const struct bytes *original, int64_t now_ms)
 {
-    uint32_t format = store_format(a->ground->services->store);
-    bool durable = format >= STORE_FORMAT_DURABLE;
     struct notice *n = mem_zalloc(sizeof *n);
     n->ground = a->ground;
     n->attempt = a;
-    n->bounded = format >= STORE_FORMAT_WAITING;
     n->dsn.original = slice_from(bytes_slice(original), a->i.skip);
     if (!recipients_find(n, kinds)) {
-        log_event(LOG_ERROR,
-                  durable ? "notice has no recipient, message stays queued"
-                          : "mail lost: nobody can be told that it failed",
-                  LOG_U("item", a->item), LOG_B("id", a->i.session), LOG_B("from", a->i.sender),
-                  LOG_B("to", a->mail.recipients[0].address));
+        log_event(LOG_ERROR, "notice has no recipient, message stays queued", LOG_U("item", a->item),
+                  LOG_B("id", a->i.session), LOG_B("from", a->i.sender), LOG_B("to", a->mail.recipients[0].address));
         notice_free(&n);
         return NULL;
     }
-    if (!durable)
-        n->letter.alias.n = 0;
-    dsn_fill(n, kinds, now_ms, durable);
+    dsn_fill(n, kinds, now_ms);
     log_event(LOG_INFO, "notice", LOG_U("item", a->item), LOG_B("id", a->i.session), LOG_B("to", n->dsn.to),
               LOG_S("notice", n->id), LOG_U("recipients", n->dsn.n));
     trace_note(n);
