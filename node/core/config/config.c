@@ -1,6 +1,5 @@
 #include "node/core/config/internal.h"
 
-#include "base/buf.h"
 #include "base/escape.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -9,9 +8,6 @@
 #include <ctype.h>
 #include <limits.h>
 #include <stdio.h>
-
-/* What builds before release 0.2.0 accepted. */
-enum { RECIPIENTS_DEPRECATED_MAX = 10000 };
 
 #define ROW(section, name, agreement, kind, offset, min, max)                                                          \
     {                                                                                                                  \
@@ -49,7 +45,6 @@ const struct config_key config_keys[] = {
     KEY("tls", "certificate", PRESENCE, TEXT, tls_certificate, 0, 4000),
     KEY("tls", "key", PRESENCE, TEXT, tls_key, 0, 4000),
     KEY("store", "state_max_mb", EQUAL, BYTES_MB, state_max, 1, 1 << 30),
-    KEY("store", "map_size_mb", OWN, IGNORED, state_max, 0, 0),
     KEY("store", "disk_reserve_mb", USUAL, BYTES_MB, disk_reserve, 1, 1 << 24),
     KEY("store", "disk_timeout_s", USUAL, NUMBER, disk_timeout_s, 0, 31536000),
     KEY("store", "trace_mb", USUAL, BYTES_MB, trace, 16, 1 << 20),
@@ -130,7 +125,7 @@ static void names_of(const char *section, char *out, size_t n)
     size_t at = 0;
     out[0] = 0;
     for (const struct config_key *k = config_keys; k->name; k++)
-        if (strcmp(k->section, section) == 0 && k->kind != VALUE_IGNORED && at < n)
+        if (strcmp(k->section, section) == 0 && at < n)
             at += (size_t)snprintf(out + at, n - at, "%s%s", at ? ", " : "", k->name);
 }
 
@@ -200,15 +195,8 @@ static int key_set(struct parse *p, const struct config_key *k, void *section, c
     switch (k->kind) {
     case VALUE_TEXT:
         return text_set(p, k->name, value, (size_t)k->max, to);
-    case VALUE_IGNORED:
-        WARN(p, "[%s] %s is deprecated and has no effect: remove it", k->section, k->name);
-        return 0;
     case VALUE_NUMBER:
-        if (to == &p->config->recipients_max && slice_u64(slice_str(value), RECIPIENTS_DEPRECATED_MAX, &v) == 0 &&
-            v > RECIPIENTS_MAX) {
-            WARN(p, "recipients = %s: values above %d are deprecated; using %d", value, RECIPIENTS_MAX, RECIPIENTS_MAX);
-            v = RECIPIENTS_MAX;
-        } else if (number_parse(p, k->name, value, k->min, k->max, &v))
+        if (number_parse(p, k->name, value, k->min, k->max, &v))
             return ERR_INVALID;
         *(unsigned *)to = (unsigned)v;
         return 0;
@@ -339,33 +327,6 @@ static void punctuation_check(struct parse *p, const char *section, const char *
                       "[%s] %s = %.200s: %s", section, name, value, cause);
 }
 
-/* Builds before release 0.2.0 accepted repeated keys, but did not have [filter] or [tls NAME]. */
-static void repeat_report(struct parse *p, const char *section, const struct config_entry *entry, unsigned before)
-{
-    const char *effect = strcmp(entry->name, "proxy_trusted") == 0 ? "adds to" : "replaces";
-    if (strcmp(section, "filter") == 0 || strncmp(section, "tls ", 4) == 0)
-        config_report(p->config, CONFIG_ERROR, p->line, "[%s] %s is already set on line %u", section, entry->name,
-                      before);
-    else if (entry->continues)
-        WARN(p, "[%s] %s: this indented line %s the value on line %u; continuation lines are deprecated", section,
-             entry->name, effect, before);
-    else /* mostly a [listener] that was copied and not renamed */
-        WARN(p, "[%s] %s is already set on line %u, and this line %s it; repeated keys are deprecated", section,
-             entry->name, before, effect);
-}
-
-/* Builds before release 0.2.0 used only the last line of resolvers. The operator meant all of them. */
-static void resolvers_continue(struct parse *p, const char *value)
-{
-    struct buf all = {0};
-    const char *before = p->config->queue_resolvers;
-    buf_printf(&all, "%s%s%s", before, before[strlen(before) - 1] == ',' || value[0] == ',' ? "" : ",", value);
-    buf_append_byte(&all, 0);
-    WARN(p, "[queue] resolvers: this indented line adds to the list; continuation lines are deprecated");
-    section_pair(p, "queue", "resolvers", (const char *)buf_slice(&all).p);
-    buf_close(&all);
-}
-
 static void empty_section_report(struct parse *p, const char *section)
 {
     if (strncmp(section, "listener ", 9) == 0 || strncmp(section, "tls ", 4) == 0)
@@ -384,16 +345,13 @@ static void entry_take(void *arg, const struct config_entry *entry)
         empty_section_report(p, section);
         return;
     }
-    if (entry->continues && p->config->queue_resolvers && strcmp(entry->name, "resolvers") == 0) {
-        resolvers_continue(p, entry->value);
-        return;
-    }
     punctuation_check(p, section, entry->name, entry->value);
     if (section_pair(p, section, entry->name, entry->value) == ERR_NOTFOUND)
         return;
     unsigned before = config_line_set(p->config, section, entry->name, p->line);
     if (before)
-        repeat_report(p, section, entry, before);
+        config_report(p->config, CONFIG_ERROR, p->line, "[%s] %s is already set on line %u: keep only one of the lines",
+                      section, entry->name, before);
 }
 
 static void defaults(struct config *c)

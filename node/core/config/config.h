@@ -18,9 +18,9 @@ struct config_listener {
 };
 
 enum config_severity {
-    CONFIG_WARNING, /* deprecated or doubtful, but it works */
-    CONFIG_MISTAKE, /* fails --check-config; the node starts with a warning, because earlier releases started with it */
-    CONFIG_ERROR,   /* the node does not start */
+    CONFIG_WARNING, /* doubtful, but it works */
+    CONFIG_MISTAKE, /* fails --check-config; the node starts with a warning, because its stored name or path may have the mistake too */
+    CONFIG_ERROR, /* the node does not start */
 };
 
 struct config_problem {

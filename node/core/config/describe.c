@@ -77,8 +77,6 @@ static void value_write(const struct config_key *k, const void *section, struct 
     case VALUE_NETWORKS:
         networks_write(*l, out);
         break;
-    case VALUE_IGNORED:
-        break;
     }
 }
 

@@ -7,12 +7,11 @@
 
 enum { CONFIG_SECTION_MAX = 64 };
 
-/* One NAME = VALUE line, or an indented line that continues one. The strings are valid during the callback. name
- * and value are NULL for a section without keys. */
+/* One NAME = VALUE line. The strings are valid during the callback. name and
+ * value are NULL for a section without keys. */
 struct config_entry {
     const char *section, *name, *value;
     unsigned line, section_line;
-    bool continues;
 };
 
 /* Calls `each` for the entries of c->path, and reports what is not an entry. Returns 0 if it read the file to its end,

@@ -25,7 +25,6 @@ enum config_value_kind {
     VALUE_YES_NO,
     VALUE_LEVEL,
     VALUE_FORMAT,
-    VALUE_IGNORED,
     VALUE_PROTOCOL,
     VALUE_TLS_MODE,
     VALUE_ADDRESS,

@@ -1,4 +1,4 @@
-/* The INI syntax of maild.conf: lines, comments, sections and continuation lines. The thread that loads the file. */
+/* The INI syntax of maild.conf: lines, comments and sections. The thread that loads the file. */
 #include "base/file.h"
 #include "node/core/config/internal.h"
 
@@ -84,7 +84,7 @@ static bool is_statement(struct slice line)
 static void section_end(struct ini_reader *r)
 {
     if (r->section_line && !r->name)
-        r->each(r->arg, &(struct config_entry){r->section, NULL, NULL, r->section_line, r->section_line, false});
+        r->each(r->arg, &(struct config_entry){r->section, NULL, NULL, r->section_line, r->section_line});
 }
 
 static void section_read(struct ini_reader *r, struct slice line)
@@ -120,22 +120,24 @@ static char *value_choose(struct ini_reader *r, struct slice value, struct slice
 
 static void statement_read(struct ini_reader *r, struct slice line, bool indented, struct slice raw)
 {
-    bool continues = indented && r->name && !is_statement(line);
     size_t at = separator_find(line);
-    if (!continues && line.p[0] == '[') {
+    if (indented && r->name && !is_statement(line)) {
+        config_report(r->config, CONFIG_ERROR, r->line,
+                      "a value cannot continue on an indented line: write the whole value of %s on one line", r->name);
+        return;
+    }
+    if (line.p[0] == '[') {
         section_read(r, line);
         return;
     }
-    if (!continues && (at == 0 || at == line.n)) {
+    if (at == 0 || at == line.n) {
         config_report(r->config, CONFIG_ERROR, r->line, "syntax error: expected [section] or NAME = VALUE");
         return;
     }
-    if (!continues) {
-        mem_free(r->name);
-        r->name = mem_strndup(slice_trim(slice_first(line, at)));
-    }
-    char *value = continues ? mem_strndup(line) : value_choose(r, slice_trim(slice_from(line, at + 1)), raw);
-    r->each(r->arg, &(struct config_entry){r->section, r->name, value, r->line, r->section_line, continues});
+    mem_free(r->name);
+    r->name = mem_strndup(slice_trim(slice_first(line, at)));
+    char *value = value_choose(r, slice_trim(slice_from(line, at + 1)), raw);
+    r->each(r->arg, &(struct config_entry){r->section, r->name, value, r->line, r->section_line});
     mem_free(value);
 }
 
