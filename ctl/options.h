@@ -31,7 +31,7 @@ struct options {
     const struct admin_verb *verb; /* NULL: none, or only the first word of one */
     json_t *args;                  /* without passwords */
     json_t *pairs;                 /* of settings set NAME=VALUE...: the arguments of each; otherwise NULL */
-    const char *warning;           /* about a deprecated or doubtful form that was used, or NULL */
+    const char *warning;           /* about a doubtful form that was used, or NULL */
 };
 
 /* 0, or ERR_INVALID with detail. o points into argv; options_close in either case. */

@@ -16,7 +16,7 @@
 enum admin_type {
     ADMIN_STRING,   /* JSON string, not empty unless `empty_ok` */
     ADMIN_PASSWORD, /* JSON string; mailctl prompts for it, never takes it from the command line */
-    ADMIN_TOKEN,    /* JSON string, from standard input or a prompt; deprecated on the command line */
+    ADMIN_TOKEN,    /* JSON string, from standard input or a prompt, and never from the command line */
     ADMIN_LIST,     /* JSON array of at least one string */
     ADMIN_SIZE,     /* JSON integer >= 0, octets; "10G" on the command line */
     ADMIN_BOOL,     /* JSON true or false; --name on the command line */
