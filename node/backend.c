@@ -408,7 +408,6 @@ static const struct backend_mailbox_ops mailbox_ops = {
     .memory_end = backend_memory_end,
     .body_here = backend_body_here,
     .text_lookup = backend_text_lookup,
-    .old_index_lacks = backend_old_index_lacks,
     .attached = backend_attached,
     .recall = backend_recall,
     .remember = backend_remember,

@@ -849,7 +849,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     n->indexer = indexer_open(&n->services, n->index_peers, c->disk_reserve, n->metrics);
     n->checker = c->check_interval_s || n->check_deferred ? checker_new(fatal, n) : NULL;
     n->janitor = janitor_new(&n->services, n->checker, c->data, c->disk_reserve);
-    n->repacker = repacker_new(c, n->checker, n->indexer);
+    n->repacker = repacker_new(c, n->checker);
     n->restarter = restarter_new(&n->services, c);
     n->jobs = jobs_new(&n->loop);
     n->imports = imports_new(&n->loop, &n->services, c->message_size_max);

@@ -238,8 +238,6 @@ struct backend_mailbox_ops {
                                struct slice *octets_r);
     /* Begins a lookup (protocol/text_lookup.h) in the mail that an account owns. Immediate. The member may be NULL: no index. */
     struct text_lookup *(*text_lookup)(struct backend *b, uint64_t account, const struct fts_term *terms, unsigned n);
-    /* Does the n-gram filter that an earlier release kept for a cold message rule the text out? On the compute pool. May be NULL. */
-    bool (*old_index_lacks)(struct backend *b, const struct body_hash *hash, struct slice text);
     /* What the attachments of a message say, as UTF-8; it lies in what is returned, a reference.
      * NULL: nothing, as far as this node knows. On the compute pool. The member may be NULL; asked only with backend.attached. */
     struct bytes *(*attached)(struct backend *b, const struct body_hash *hash, struct slice *text_r);

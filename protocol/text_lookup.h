@@ -29,7 +29,6 @@ struct text_lookup_ops {
     /* The rest is for after the last step, and never waits. */
 
     bool (*is_deferred)(const struct text_lookup *l, uint64_t content);
-    bool (*lacks_links)(const struct text_lookup *l, uint64_t content); /* FTS_LINKED was taken as FTS_TEXT */
 
     /* Is the term in that message or, with `attached`, in the text of its attachments? content: message_info.email_id. */
     enum fts_verdict (*verdict)(const struct text_lookup *l, unsigned term, uint64_t content, bool attached);

@@ -88,7 +88,7 @@ static void hidden_reduce(struct buf *text, struct fts_noise *noise)
 
     fts_noise_extract(noise, buf_slice(text), &rest);
     for (struct slice in = buf_slice(&rest); fts_token_next(&in, &token);)
-        fts_vocabulary_add(&words, token.text, 0);
+        fts_vocabulary_add(&words, token.text);
     buf_truncate(text, 0);
     buf_append_slice(text, buf_slice(&words.packed));
     fts_vocabulary_close(&words);

@@ -9,8 +9,7 @@
 #include "protocol/mime/text.h"
 
 enum {
-    FTS_VERSION = 3,     /* raise it when a message gives another document or other tokens, or the database changes */
-    FTS_VERSION_OLD = 2, /* its files are read and upgraded; its documents have no FTS_FIELD_LINKS */
+    FTS_VERSION = 3, /* raise it when a message gives another document or other tokens, or the database changes */
     FTS_TEXT_MAX = 2 << 20, /* bytes of all fields; a document with more is FTS_TRUNCATED */
     FTS_DOCUMENT_MAX = FTS_TEXT_MAX + (128 << 10),
 };

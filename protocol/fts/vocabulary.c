@@ -74,10 +74,10 @@ bool fts_vocabulary_number(struct fts_vocabulary *v, struct slice word, uint16_t
     return true;
 }
 
-bool fts_vocabulary_add(struct fts_vocabulary *v, struct slice word, uint16_t document)
+void fts_vocabulary_add(struct fts_vocabulary *v, struct slice word)
 {
     uint32_t number;
-    return fts_vocabulary_number(v, word, document, &number);
+    fts_vocabulary_number(v, word, 0, &number);
 }
 
 void fts_vocabulary_close(struct fts_vocabulary *v)

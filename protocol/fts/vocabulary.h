@@ -13,9 +13,9 @@ struct fts_vocabulary {
     uint32_t n, capacity;
 };
 
-/* Adds the word unless it is there. False: the last call for this word named the same document. */
-bool fts_vocabulary_add(struct fts_vocabulary *v, struct slice word, uint16_t document);
-/* The same, and tells how many words precede it in `packed`. */
+/* Adds the word unless it is there. */
+void fts_vocabulary_add(struct fts_vocabulary *v, struct slice word);
+/* The same, and tells how many words precede it in `packed`. False: the last call for this word named the same document. */
 bool fts_vocabulary_number(struct fts_vocabulary *v, struct slice word, uint16_t document, uint32_t *number_r);
 void fts_vocabulary_close(struct fts_vocabulary *v);
 

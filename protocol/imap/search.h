@@ -209,13 +209,12 @@ struct search_batch {
     const struct search *s;
     void (*done)(struct search_batch *b, int status); /* on the loop; not after the session is closed */
     struct search_candidate candidates[SEARCH_BATCH];
-    unsigned n, at;    /* at: those before are read */
-    unsigned filtered; /* the n-gram filters were asked about those before */
-    unsigned parsed;   /* and the parser process about those before */
-    uint64_t size;     /* of all together */
-    bool begun;        /* look is about the one at `at` */
-    bool asked;        /* body is open */
-    bool under_way;    /* the owner's to use */
+    unsigned n, at;  /* at: those before are read */
+    unsigned parsed; /* and the parser process about those before */
+    uint64_t size;   /* of all together */
+    bool begun;      /* look is about the one at `at` */
+    bool asked;      /* body is open */
+    bool under_way;  /* the owner's to use */
     struct backend_compute compute;
     struct backend_parse parse;
     struct search_look look;

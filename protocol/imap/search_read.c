@@ -3,7 +3,7 @@
 #include "protocol/imap/parse_job.h"
 #include "protocol/imap/search.h"
 
-enum { PIECE = 256 * 1024, FILTER_BYTES = 4096 };
+enum { PIECE = 256 * 1024 };
 _Static_assert((int)SEARCH_BATCH <= (int)READ_HINT_MAX, "a hint can name a whole batch");
 
 void search_batch_close(struct search_batch *b)
@@ -17,7 +17,7 @@ void search_batch_close(struct search_batch *b)
     bytes_unref(&b->octets);
     bytes_unref(&b->attached);
     search_look_close(&b->look);
-    b->n = b->at = b->filtered = b->parsed = 0;
+    b->n = b->at = b->parsed = 0;
     b->size = 0;
     b->begun = b->asked = false;
 }
@@ -52,20 +52,6 @@ static uint64_t attached_read(struct search_batch *b)
     if (b->text.n == 0)
         bytes_unref(&b->attached);
     return piece.n;
-}
-
-/* After an upgrade, cold mail has only its n-gram filter until it is indexed. Returns about how many bytes were read. */
-static uint64_t old_filter_apply(struct search_batch *b, struct search_candidate *c)
-{
-    const struct backend_mailbox_ops *ops = b->backend->mailbox;
-    uint64_t bytes = 0, indexed = c->known.has | c->known.lacks | c->known.header_only;
-    for (unsigned i = 0; i < b->s->body_term_n && ops->old_index_lacks != NULL; i++) {
-        if (indexed >> i & 1)
-            continue;
-        c->known.lacks |= (uint64_t)ops->old_index_lacks(b->backend, &c->info.hash, b->s->terms[i].text) << i;
-        bytes += FILTER_BYTES;
-    }
-    return bytes;
 }
 
 static void candidate_begin(struct search_batch *b, const struct search_candidate *c)
@@ -127,8 +113,6 @@ bool search_batch_work(void *batch)
 {
     struct search_batch *b = batch;
     uint64_t spent = 0;
-    while (b->filtered < b->n && spent < PIECE) /* first, so that nothing is prefetched in vain */
-        spent += old_filter_apply(b, &b->candidates[b->filtered++]);
     while (b->at < b->n && spent < PIECE) {
         struct search_candidate *c = &b->candidates[b->at];
         CRASH_MESSAGE(.hash = c->info.hash);

@@ -32,8 +32,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     path = path ? path : path_in(folder_make(), "index");
     message_scan(message, keys, found);
     ENSURE(fts_open(path, FTS_WRITE, &f) == 0);
-    if (n % 2)
-        fts_allow_compact(f);
     message_index(f, 1, message);
     int rc = fts_add(f, 2, FTS_MESSAGE, message);
     ENSURE(rc == 0 || rc == ERR_INVALID);

@@ -162,7 +162,6 @@ void mail_query_write(const struct mail_query *q, struct buf *out)
     shell_option_write("--subject", q->subject, out);
     shell_option_write("--text", q->text, out);
     shell_option_write("--mailbox", q->mailbox, out);
-    buf_append_str(out, q->reads_links ? " --all-links" : "");
     time_write("--since", q->since_ms, out);
     time_write("--until", q->until_ms, out);
 }

@@ -17,7 +17,6 @@ struct mail_query {
     const char *from; /* an address, "@domain", or (without "@") a substring of the From field */
     const char *message_id, *subject, *text, *mailbox;
     int64_t since_ms, until_ms; /* INTERNALDATE in [since, until); INT64_MIN and INT64_MAX if not given */
-    bool reads_links;           /* `text` is also sought in link targets that the index lacks */
 
     struct mail_term from_term, subject_term;
     struct buf field;

@@ -7,7 +7,6 @@
 #include "node/admin/mail/expiry_rules.h"
 #include "node/mailbox/search/texts/attached.h"
 #include "node/mailbox/search/texts/lookup.h"
-#include "node/mailbox/search/texts/old_index.h"
 #include "protocol/backend.h"
 #include "protocol/imap/search.h"
 #include "protocol/mime/opaque.h"
@@ -105,12 +104,6 @@ static bool walk_is_full(const struct walk *w)
     return w->rows >= VIEW_ROWS_MAX || w->bytes >= VIEW_BYTES_MAX || w->scan->candidate_n == STORE_STEP;
 }
 
-static bool lacks_links(const struct mail_scan *s, uint64_t content)
-{
-    const struct text_lookup *lookup = s->matcher->index.judge.lookup;
-    return s->query.text && lookup && lookup->ops->lacks_links(lookup, content);
-}
-
 /* A blocked message is reported as not searched, whatever the index says. */
 static bool is_ruled_out(struct mail_scan *s, uint64_t content)
 {
@@ -128,9 +121,7 @@ static struct mail_hit *examine(struct walk *w, uint64_t email_id, int64_t recei
     s->examined_bytes += size;
     if (received_ms < s->query.since_ms || received_ms >= s->query.until_ms)
         return NULL;
-    bool uses_index = !s->query.reads_links || !lacks_links(s, email_id);
-    s->without_links += uses_index && lacks_links(s, email_id);
-    if ((uses_index && is_ruled_out(s, email_id)) || store_summary(w->view, email_id, &summary))
+    if (is_ruled_out(s, email_id) || store_summary(w->view, email_id, &summary))
         return NULL;
     w->bytes += summary.n;
     CRASH_MESSAGE(.content = email_id);
@@ -142,15 +133,14 @@ static struct mail_hit *examine(struct walk *w, uint64_t email_id, int64_t recei
     if (!mail_query_matches_summary(&s->query, summary))
         return NULL;
     struct mail_hit *h = &s->hit[s->candidate_n++];
-    *h = (struct mail_hit){
-        .at = s->position,
-        .account = w->account,
-        .mailbox = arena_copy(&s->arena, w->mailbox),
-        .summary = arena_copy(&s->arena, summary),
-        .size = size,
-        .received_ms = received_ms,
-        .in_junk = w->in_junk,
-        .known = search_known_get(&s->matcher->search, uses_index ? s->matcher->index.judge.lookup : NULL, email_id)};
+    *h = (struct mail_hit){.at = s->position,
+                           .account = w->account,
+                           .mailbox = arena_copy(&s->arena, w->mailbox),
+                           .summary = arena_copy(&s->arena, summary),
+                           .size = size,
+                           .received_ms = received_ms,
+                           .in_junk = w->in_junk,
+                           .known = search_known_get(&s->matcher->search, s->matcher->index.judge.lookup, email_id)};
     h->account.address = arena_copy(&s->arena, w->account.address);
     h->account.password = slice_make(NULL, 0);
     if (h->account.keep_days == STORE_KEEP_AS_ALL)
@@ -213,7 +203,7 @@ static void listed_walk(struct walk *w, const struct store_mailbox *m)
         w->rows += n % SKIPS_PER_ROW == 0;
         if (uid <= s->position.uid)
             continue;
-        if (is_ruled_out(s, content) && !lacks_links(s, content))
+        if (is_ruled_out(s, content))
             s->examined++;
         else
             store_message_each(w->view, m->id, uid, uid, message_visit, w);
@@ -481,16 +471,6 @@ static int candidates_find(struct mail_scan *s)
 
 /* ---- text ---- */
 
-static void old_filter_apply(struct mail_scan *s, struct mail_hit *h)
-{
-    const struct search *search = &s->matcher->search;
-    uint64_t before = h->known.lacks;
-    for (unsigned i = 0; i < search->body_term_n && !s->query.reads_links && search_needs_message(search, &h->known);
-         i++)
-        h->known.lacks |= (uint64_t)old_index_lacks(s->services, &h->hash, search->terms[i].text) << i;
-    s->without_links += h->known.lacks != before;
-}
-
 static size_t upcoming(void *arg, struct body_hash next_r[READ_HINT_MAX])
 {
     const struct mail_scan *s = arg;
@@ -541,8 +521,6 @@ static int candidates_filter(struct mail_scan *s)
 {
     int64_t deadline_ms = clock_steady_ms() + TEXT_STEP_MS;
     int rc = 0;
-    while (s->filtered < s->candidate_n && clock_steady_ms() < deadline_ms)
-        old_filter_apply(s, &s->hit[s->filtered++]);
     while (rc == 0 && s->next < s->candidate_n && clock_steady_ms() < deadline_ms) {
         const struct mail_hit *h = &s->hit[s->next];
         CRASH_MESSAGE(.hash = h->hash);
@@ -564,7 +542,7 @@ int mail_scan_step(struct mail_scan *s)
     int rc = 0;
     s->hit_n = 0;
     if (s->next == s->candidate_n) {
-        s->next = s->candidate_n = s->kept_n = s->filtered = 0;
+        s->next = s->candidate_n = s->kept_n = 0;
         arena_reset(&s->arena);
         rc = candidates_find(s);
     }

@@ -70,7 +70,6 @@ struct mail_scan {
     uint64_t arrived;         /* left out by range.only_deleted_here */
     uint64_t unreadable;      /* bodies that no reachable node has */
     uint64_t unsettled;       /* accounts with a deleted mailbox whose messages are not listed as retained yet */
-    uint64_t without_links;   /* messages whose links the index lacks */
     uint64_t blocked;         /* messages that were not searched, because they have crashed a node */
     uint64_t protected;       /* accounts in the principal's domains that it does not manage */
     uint64_t waiting;         /* copies in the queue for the accounts (store/waiting.h), at the first step */
@@ -78,7 +77,7 @@ struct mail_scan {
     struct buf waiting_ids;   /* the first of their ids, each after a space */
 
     /* Private. hit[next .. candidate_n) wait for the text search. */
-    unsigned next, candidate_n, kept_n, filtered, pauses;
+    unsigned next, candidate_n, kept_n, pauses;
     struct arena arena;
     bool begun, account_done, walk_done, in_queue, queue_done;
     uint64_t queue_position;

@@ -48,7 +48,6 @@ static int criteria_take(const struct admin_request *r, struct mail_query *q, st
     q->subject = admin_arg_string(r, "subject");
     q->text = admin_arg_string(r, "text");
     q->mailbox = admin_mailbox(admin_arg_string(r, "mailbox"));
-    q->reads_links = json_is_true(json_object_get(r->args, "all_links"));
     const char *const all[] = {q->from, q->message_id, q->subject, q->text};
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
         if (slice_str(all[i]).n > CRITERION_MAX)
@@ -124,9 +123,6 @@ void mail_scan_gaps_report(const struct mail_scan *s, json_t *data)
 {
     gap_report(data, s->unreadable, "Messages whose text was not searched, because no reachable node has their body",
                "See mailctl status");
-    gap_report(data, s->without_links,
-               "Messages whose link targets were not searched, because an earlier release indexed them",
-               "To read them, from object storage if need be, add --all-links");
     gap_report(data, s->blocked, "Messages that were not searched, because they have crashed a parser",
                "See mailctl crash list");
     gap_report(data, s->unsettled, "Users with a folder that was not searched, because it is being deleted",

@@ -5,7 +5,6 @@
 #include "node/mailbox/search/cold/cold_index.h"
 #include "node/mailbox/search/texts/attached.h"
 #include "node/mailbox/search/texts/lookup.h"
-#include "node/mailbox/search/texts/old_index.h"
 
 enum {
     PIECE = 256 * 1024,     /* octets that are read at once, at most */
@@ -186,11 +185,6 @@ struct bytes *backend_body_here(struct backend *b, const struct body_hash *hash,
 struct text_lookup *backend_text_lookup(struct backend *b, uint64_t account, const struct fts_term *terms, unsigned n)
 {
     return text_lookup_new(worker_of(b)->services, account, terms, n);
-}
-
-bool backend_old_index_lacks(struct backend *b, const struct body_hash *hash, struct slice text)
-{
-    return old_index_lacks(worker_of(b)->services, hash, text);
 }
 
 struct bytes *backend_attached(struct backend *b, const struct body_hash *hash, struct slice *text_r)

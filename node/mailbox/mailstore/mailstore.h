@@ -15,7 +15,6 @@ struct bytes *backend_body_here(struct backend *b, const struct body_hash *hash,
                                 struct slice *octets_r);
 void backend_parse(struct backend *b, struct backend_parse *op);
 struct text_lookup *backend_text_lookup(struct backend *b, uint64_t account, const struct fts_term *terms, unsigned n);
-bool backend_old_index_lacks(struct backend *b, const struct body_hash *hash, struct slice text);
 struct bytes *backend_attached(struct backend *b, const struct body_hash *hash, struct slice *text_r);
 
 struct backend_memory *backend_memory_begin(struct backend *b, const struct backend_client *client,

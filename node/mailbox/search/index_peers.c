@@ -2,7 +2,7 @@
  *     node 0, to all:  u8 is_in_bucket │ u64 contents …   answer: u8 enum offer │ u64 size of the file
  *     otherwise:       u64 offset                         answer: u64 stamp │ u64 size of the file │ bytes
  *
- * An empty answer means no. Releases up to 0.5.0 do not answer. */
+ * An empty answer means no. */
 #include "node/mailbox/search/index_peers.h"
 
 #include "base/clock.h"

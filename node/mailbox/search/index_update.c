@@ -17,7 +17,6 @@
 
 enum {
     TURN_MS = 6000, /* the parser idles during the last commit of each turn */
-    CONVERSION_MS = 500,
     COMMIT_BYTES = 4 << 20,
     MAP_SHARE = 2048, /* each batch rewrites the map, so it grows by one for this many messages */
     LISTED = 256,
@@ -88,19 +87,11 @@ static bool is_over(const struct update *u)
 
 /* ---- the file ---- */
 
-bool index_is_compact(const struct index_context *c)
-{
-    return store_format(c->services->store) >= STORE_FORMAT_COMPACT_INDEX;
-}
-
 static int file_open(struct update *u)
 {
     char path[PATH_MAX];
     texts_path(u->services->texts, u->turn->account, path);
-    int rc = fts_open(path, FTS_WRITE, &u->fts);
-    if (rc == 0 && index_is_compact(u->context))
-        fts_allow_compact(u->fts);
-    return rc;
+    return fts_open(path, FTS_WRITE, &u->fts);
 }
 
 static int map_load(struct update *u)
@@ -123,13 +114,18 @@ static int map_store(struct update *u)
     return rc;
 }
 
-/* Local mail is indexed again for its links. The old documents answer searches meanwhile, and those of cold mail stay. */
-static int map_upgrade(struct update *u)
+/* The map is committed first, because it must never list a document that is gone. todo_list clears the flags of the others. */
+static int outdated_discard(struct update *u)
 {
+    int rc = fts_has_outdated(u->fts);
+    if (rc <= 0)
+        return rc;
     for (size_t i = 0; i < u->map.n; i++)
-        u->map.entries[i].flags |= MAP_LACKS_MESSAGE;
-    int rc = map_store(u);
-    return rc ? rc : fts_commit(u->fts);
+        u->map.entries[i].flags |= MAP_LACKS_MESSAGE | (u->services->attached ? MAP_LACKS_ATTACHED : 0);
+    u->map.head.is_building = true;
+    if ((rc = map_store(u)) || (rc = fts_commit(u->fts)))
+        return rc;
+    return fts_discard_outdated(u->fts);
 }
 
 static int file_create(struct update *u)
@@ -247,7 +243,7 @@ static int present_clear(struct update *u, enum fts_part part, uint32_t flags)
         while (at < n && present[at] < e->content)
             at++;
         if (at == n) {
-            n = fts_list_current(u->fts, part, e->content - 1, present, LISTED);
+            n = fts_list(u->fts, part, e->content - 1, present, LISTED);
             at = 0;
         }
         if (n > 0 && present[at] == e->content)
@@ -336,22 +332,6 @@ static int purge(struct update *u)
     return rc < 0 ? rc : 0;
 }
 
-/* Finishes what a crash has interrupted, and converts shards of the earlier form for one turn's time. */
-static int shards_update(struct update *u)
-{
-    bool may_write = !u->turn->only_removes && index_is_compact(u->context);
-    int64_t left = 0;
-    int rc = may_write ? maintain(u, FTS_INVERT) : 0;
-
-    u->end_ms = clock_steady_ms() + CONVERSION_MS;
-    while (rc == 0 && (left = fts_unconverted(u->fts)) > 0 && may_write && u->context->may_convert && !is_over(u)) {
-        rc = fts_convert(u->fts);
-        rc = rc ? rc : maintain(u, FTS_INVERT);
-    }
-    u->status->unconverted = left > 0 ? (uint32_t)left : 0;
-    return left < 0 ? (int)left : rc;
-}
-
 /* The text of attachments is another one now, or there is none. */
 static int converter_change(struct update *u)
 {
@@ -400,24 +380,14 @@ static int document_add(struct update *u, size_t i, struct document_source *d, e
     return buf_len(&u->parsed.documents) >= COMMIT_BYTES ? commit_begin(u) : 0;
 }
 
-/* The bucket is not read to replace a document of an earlier release. */
-static int cold_mark(struct update *u, size_t i)
-{
-    int rc = writer_wait(u);
-    int has = rc ? rc : fts_has(u->fts, u->todo[i]->content, FTS_MESSAGE);
-    if (has >= 0)
-        todo_mark(u, i, has ? 0 : MAP_IN_BUCKET, has ? MAP_LACKS_MESSAGE | MAP_IN_BUCKET : 0);
-    return has < 0 ? has : 0;
-}
-
 static int local_add(struct update *u, size_t i)
 {
     struct document_source d;
     int rc = 0;
     if (source_open(u, i, &d) == 0) {
         if (needs_local_body(u->todo[i]) && d.is_in_bucket)
-            rc = cold_mark(u, i);
-        if (rc == 0 && needs_local_body(u->todo[i]))
+            todo_mark(u, i, MAP_IN_BUCKET, 0);
+        if (needs_local_body(u->todo[i]))
             rc = document_add(u, i, &d, FTS_MESSAGE);
         if (rc == 0 && u->todo[i]->flags & MAP_LACKS_ATTACHED)
             rc = document_add(u, i, &d, FTS_ATTACHED);
@@ -596,8 +566,8 @@ static int update_run(struct update *u)
 {
     struct store_view *v;
     int rc = map_load(u);
-    if (rc == 0 && u->fts && fts_is_old(u->fts))
-        rc = map_upgrade(u);
+    if (rc == 0 && u->fts)
+        rc = outdated_discard(u);
     if (rc || store_view_open(u->services->store, &v))
         return rc ? rc : ERR_CANCELED;
     rc = map_refresh(u, v);
@@ -614,10 +584,9 @@ static int update_run(struct update *u)
         u->status->backlog = u->status->in_bucket = 0;
     u->status->swept = u->map.head.swept;
     u->status->has_copied &= u->is_replaced || u->status->in_bucket > 0 || u->turn->next == INDEX_MORE;
-    u->status->unconverted = 0;
     if (rc || !u->fts || (rc = purge(u)))
         return rc;
-    return shards_update(u);
+    return u->turn->only_removes ? 0 : maintain(u, FTS_INVERT); /* finishes what a crash has interrupted */
 }
 
 int index_turn_run(struct index_context *c, struct index_status *status, struct index_turn *turn)

@@ -24,15 +24,13 @@ struct index_context {
     struct behind *behind; /* NULL: never rest */
     struct counter *indexed, *fetched, *copied;
     struct document_cache cache;
-    atomic_bool is_stopped, may_convert;
+    atomic_bool is_stopped;
     uint64_t horizon;     /* contents up to this id may be cold */
     uint64_t spare_bytes; /* of the disk */
     bool may_read_bucket; /* cleared by the turn that uses up bucket_ms, or finds the bucket failing */
     bool is_bucket_failing;
     int64_t bucket_ms;
 };
-
-bool index_is_compact(const struct index_context *c); /* is that format active? */
 
 /* What is remembered of an index between turns. All zero at first. */
 struct index_status {
@@ -44,7 +42,6 @@ struct index_status {
     uint32_t shared;          /* those of them that do not count toward it */
     uint32_t backlog;         /* other messages whose documents are missing */
     uint32_t in_bucket;       /* the part of the backlog that has no local body */
-    uint32_t unconverted;     /* as fts_unconverted */
     uint32_t source, shunned; /* as in struct index_need */
     bool has_copied;          /* for the present backlog; a second copy could lose what the first has brought */
     bool needs_purge;

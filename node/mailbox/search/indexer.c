@@ -7,7 +7,6 @@
 #include "node/core/runtime/disk_space.h"
 #include "node/core/sandbox/parsers.h"
 #include "node/mailbox/search/index_update.h"
-#include "node/mailbox/search/texts/old_index.h"
 #include "node/mailbox/search/texts/texts.h"
 #include "store/tiering.h"
 
@@ -43,13 +42,13 @@ struct indexer {
     struct behind behind;
     uint64_t reserve;
     struct counter *corrupt;
-    atomic_bool is_ready, needs_survey, has_conversion;
-    _Atomic uint64_t backlog, failing, unconverted;
+    atomic_bool is_ready, needs_survey;
+    _Atomic uint64_t backlog, failing;
     struct indexed_account *accounts;
     struct number_map places; /* in `accounts`, by id */
     uint64_t preferred;       /* an account whose user is waiting; it gets every second turn */
     int64_t offset_ms, survey_ms, bucket_retry_ms;
-    bool is_tiering, is_compact;
+    bool is_tiering;
     bool is_paused;  /* nothing is added */
     bool is_blocked; /* nor removed, which needs space for a journal */
 };
@@ -72,7 +71,6 @@ static void record_reset(struct indexed_account *a)
     a->next = INDEX_MORE;
     a->status.oldest = 1;
     a->status.cursor = 0;
-    a->status.unconverted = 0;
     a->status.has_copied = false;
 }
 
@@ -228,8 +226,6 @@ static void space_release(struct indexer *i)
 {
     uint64_t free_bytes;
     uint64_t before = atomic_load(&i->services->texts_bytes);
-    if (space_usable(i, &free_bytes) < 2 * i->reserve)
-        old_index_remove(i->services->texts->old);
     for (size_t n = 0; n < i->places.n; n++) {
         if (i->accounts[n].bytes == 0)
             continue;
@@ -251,11 +247,6 @@ static bool is_removal_due(const struct indexed_account *a, int64_t now_ms)
            ((s->swept != s->totals.departures && now_ms >= a->sweep_ms) || (s->needs_purge && now_ms >= a->purge_ms));
 }
 
-static bool is_conversion_due(const struct indexer *i, const struct indexed_account *a)
-{
-    return a->status.unconverted > 0 && i->is_compact && atomic_load(&i->context.may_convert);
-}
-
 static bool is_due(const struct indexer *i, const struct indexed_account *a, int64_t now_ms)
 {
     const struct index_status *s = &a->status;
@@ -263,7 +254,7 @@ static bool is_due(const struct indexer *i, const struct indexed_account *a, int
         return !i->is_blocked && now_ms >= a->retry_ms && is_removal_due(a, now_ms);
     if (a->next == INDEX_MORE)
         return now_ms >= a->retry_ms;
-    return a->is_forced || is_conversion_due(i, a) || (a->next == INDEX_BUCKET && i->context.may_read_bucket) ||
+    return a->is_forced || (a->next == INDEX_BUCKET && i->context.may_read_bucket) ||
            (a->next == INDEX_RETRY && now_ms >= a->retry_ms) ||
            s->unmapped >= s->shared + index_batch_size(s->totals.messages) ||
            (s->oldest && s->oldest <= i->context.horizon) || is_removal_due(a, now_ms);
@@ -359,7 +350,6 @@ static bool horizon_read(struct indexer *i)
     store_tiering_get(v, &t);
     store_view_close(&v);
     i->is_tiering = t.enabled;
-    i->is_compact = index_is_compact(&i->context);
     i->context.horizon = t.horizon > awaited ? t.horizon : awaited;
     return true;
 }
@@ -369,9 +359,6 @@ static void progress_publish(struct indexer *i)
     uint64_t indexed = i->context.horizon;
     uint64_t backlog = 0;
     uint64_t failing = 0;
-    uint64_t unconverted = 0;
-    bool covers_bucket = true;
-    bool has_conversion = false;
     if (!is_running(i) || atomic_load(&i->needs_survey))
         return;
     for (size_t n = 0; n < i->places.n; n++) {
@@ -380,18 +367,10 @@ static void progress_publish(struct indexer *i)
             indexed = a->status.oldest - 1;
         backlog += a->next == INDEX_MORE && a->bytes == 0 ? a->status.totals.messages : a->status.backlog;
         failing += a->is_failing;
-        unconverted += a->status.unconverted;
-        has_conversion |= a->status.unconverted > 0 && !a->is_failing;
-        covers_bucket &= a->next != INDEX_MORE && a->status.in_bucket == 0;
     }
     atomic_store(&i->services->texts->indexed, indexed);
     atomic_store(&i->backlog, backlog);
     atomic_store(&i->failing, failing);
-    atomic_store(&i->unconverted, unconverted);
-    atomic_store(&i->has_conversion, has_conversion && i->is_compact && !i->is_paused);
-    if (covers_bucket && indexed == i->context.horizon && store_format(i->services->store) > OLD_INDEX_FORMAT &&
-        old_index_remove(i->services->texts->old))
-        log_event(LOG_INFO, "search index upgraded");
 }
 
 /* True: another round has work at once. */
@@ -408,7 +387,7 @@ static bool turns_run(struct indexer *i)
         if (!turn_run(i, &i->accounts[n], now_ms))
             continue;
         const struct indexed_account *a = &i->accounts[n];
-        has_more |= a->next == INDEX_MORE ? a->retry_ms == 0 : is_conversion_due(i, a);
+        has_more |= a->next == INDEX_MORE && a->retry_ms == 0;
         preferred_run(i);
         now_ms = time_ms(i);
         if (now_ms > published_ms + 1000) {
@@ -439,7 +418,7 @@ void indexer_run(struct indexer *i, int64_t now_ms)
     uint64_t before = atomic_load(&i->context.indexed->value);
     i->offset_ms = now_ms - clock_steady_ms();
     if (i->survey_ms == 0) {
-        texts_remove_mailbox_files(i->services->texts->data);
+        texts_remove_ngrams(i->services->texts->data);
         texts_drop(i->services->texts, TEXTS_INCOMING);
     }
     for (bool has_more = true; has_more;) {
@@ -474,10 +453,6 @@ struct indexer *indexer_new(struct services *s, uint64_t reserve, struct metrics
     metrics_gauge(m, "merlion_texts_backlog",
                   "Messages that the full-text search index lacks, without new ones that wait for a batch", NULL,
                   metrics_read_atomic_u64, &i->backlog);
-    metrics_gauge(m, "merlion_texts_unconverted",
-                  "Messages whose full-text search index is still to be converted to the compact form, which waits for "
-                  "upgrade finalize",
-                  NULL, metrics_read_atomic_u64, &i->unconverted);
     return i;
 }
 
@@ -534,17 +509,4 @@ void indexer_set_ready(struct indexer *i, bool is_ready)
 uint64_t indexer_failing(const struct indexer *i)
 {
     return i ? atomic_load(&i->failing) : 0;
-}
-
-uint64_t indexer_unconverted(const struct indexer *i)
-{
-    const bool can_convert = i && atomic_load(&i->is_ready) && atomic_load(&i->has_conversion) &&
-                             !parsers_are_down(i->services->parsers, NULL);
-    return can_convert ? atomic_load(&i->unconverted) : 0;
-}
-
-void indexer_allow_conversion(struct indexer *i, bool is_allowed)
-{
-    if (i)
-        atomic_store(&i->context.may_convert, is_allowed);
 }

@@ -10,7 +10,7 @@
 /* Fewer new messages of an account wait for more: a search reads them in some milliseconds. */
 enum { INDEX_BATCH = 64 };
 
-/* Main thread. reserve: bytes that the disk must keep free for mail. Returns NULL, which the next four functions accept, if the index is off. */
+/* Main thread. reserve: bytes that the disk must keep free for mail. Returns NULL, which the next two functions accept, if the index is off. */
 struct indexer;
 struct indexer *indexer_open(struct services *s, struct index_peers *peers, uint64_t reserve, struct metrics *m);
 extern const struct background_calls indexer_job;
@@ -18,10 +18,6 @@ extern const struct background_calls indexer_job;
 void indexer_set_ready(struct indexer *i, bool is_ready);
 /* The accounts whose index cannot be written, or was corrupt and is not complete again. */
 uint64_t indexer_failing(const struct indexer *i);
-/* Any thread. The messages in files of an earlier release, if it could convert some to the compact form now; else 0. */
-uint64_t indexer_unconverted(const struct indexer *i);
-/* Any thread. At first, conversion is not allowed. After `false`, it finishes the shard that it has begun, which takes about a second. */
-void indexer_allow_conversion(struct indexer *i, bool is_allowed);
 
 /* For tests: an indexer without a job, and all the work that is due at now_ms. */
 struct indexer *indexer_new(struct services *s, uint64_t reserve, struct metrics *m);

@@ -7,7 +7,6 @@
 #include "node/core/config/config.h"
 #include "node/core/runtime/disk_space.h"
 #include "node/mailbox/search/cold/cold_index.h"
-#include "node/mailbox/search/indexer.h"
 #include "node/operations/maintenance/check.h"
 #include "store/index_rewrite.h"
 #include "store/repack.h"
@@ -32,7 +31,6 @@ enum {
     STEP_REST_MAX_US = 200 * 1000,
     REST_FACTOR = 20, /* times as long as the metadata store took */
     RETRY_FACTOR = 30,
-    CONVERSION_MS = 10 * 60 * 1000,
     CLAIM_MS = 1500, /* a claim is heard and answered by then */
     TELL_MS = 500,
     HEARD_MS = 4000, /* after so long, a silent node has lost its turn */
@@ -41,7 +39,6 @@ enum {
 struct repacker {
     const struct config *config;
     const struct checker *checker;
-    struct indexer *indexer;
     struct background_job *job;
     const char *part;          /* that is being repacked */
     struct err_detail failure; /* of the last run */
@@ -92,10 +89,7 @@ static bool part_step(void *arg, uint64_t done, uint64_t total)
 {
     struct repacker *r = arg;
     turn_tell(r, true);
-    if (total)
-        background_report(r->job, "%s: %u %%", r->part, done < total ? (unsigned)(done * 100 / total) : 100);
-    else
-        background_report(r->job, "%s", r->part);
+    background_report(r->job, "%s: %u %%", r->part, done < total ? (unsigned)(done * 100 / total) : 100);
     return !background_is_stopping(r->job);
 }
 
@@ -211,27 +205,6 @@ static int cold_repack(struct repacker *r, struct err_detail *e)
     return cold_index_shrink(r->job->services->cold_index, &(struct store_watch){r, part_step}, e);
 }
 
-static bool texts_are_due(struct repacker *r)
-{
-    return indexer_unconverted(r->indexer) > 0;
-}
-
-/* The indexer does the work and reports its errors. It may take long, so other nodes get their turns in between. */
-static int texts_repack(struct repacker *r, struct err_detail *e)
-{
-    const int64_t until_ms = clock_steady_ms() + CONVERSION_MS;
-    (void)e;
-    indexer_allow_conversion(r->indexer, true);
-    for (uint64_t left; (left = indexer_unconverted(r->indexer)) > 0 && clock_steady_ms() < until_ms &&
-                        !background_is_stopping(r->job);) {
-        turn_tell(r, true);
-        background_report(r->job, "%s: %llu messages left", r->part, (unsigned long long)left);
-        usleep(STEP_REST_MAX_US);
-    }
-    indexer_allow_conversion(r->indexer, false);
-    return texts_are_due(r) ? ERR_CANCELED : 0;
-}
-
 /* ---- the job ---- */
 
 /* The metadata store comes last, as it needs the most free space. */
@@ -241,7 +214,6 @@ static const struct {
     int (*run)(struct repacker *r, struct err_detail *e);
 } parts[] = {
     {"body index", bodies_are_due, bodies_repack},
-    {"search index", texts_are_due, texts_repack},
     {"cold index", cold_is_due, cold_repack},
     {"metadata store", state_is_due, state_repack},
 };
@@ -311,12 +283,11 @@ static void repack_pause(struct background_job *job)
     ((struct repacker *)job->state)->claimed_ms = 0;
 }
 
-struct repacker *repacker_new(const struct config *config, const struct checker *checker, struct indexer *indexer)
+struct repacker *repacker_new(const struct config *config, const struct checker *checker)
 {
     struct repacker *r = mem_zalloc(sizeof *r);
     r->config = config;
     r->checker = checker;
-    r->indexer = indexer;
     r->packed_permille = PACKED_PERMILLE;
     return r;
 }

@@ -1,5 +1,5 @@
-/* The background job that returns wasted disk space: it repacks the metadata store (store/repack.h) and converts old indexes, on one
- * node at a time. A thread of its own. */
+/* The background job that returns wasted disk space: it repacks the metadata store (store/repack.h) and the indexes of the blob
+ * logs, on one node at a time. A thread of its own. */
 #ifndef NODE_MAINTENANCE_REPACK_H
 #define NODE_MAINTENANCE_REPACK_H
 
@@ -9,11 +9,10 @@ enum { STORE_FORMAT_REPACK = 7 }; /* an upgrade that can still be rolled back ch
 
 struct checker;
 struct config;
-struct indexer;
 struct repacker;
 
-/* The arguments must outlive its job; checker and indexer may be NULL. */
-struct repacker *repacker_new(const struct config *config, const struct checker *checker, struct indexer *indexer);
+/* The arguments must outlive its job; checker may be NULL. */
+struct repacker *repacker_new(const struct config *config, const struct checker *checker);
 void repacker_free(struct repacker **r);
 extern const struct background_calls repack_job;
 /* TELL_REPACK, without its first byte. Any thread. */

@@ -201,20 +201,6 @@ static int teardown(void **state)
     return 0;
 }
 
-static void format_raise(uint32_t format)
-{
-    Merlion__FormatRaise m = MERLION__FORMAT_RAISE__INIT;
-    m.format = format;
-    fx_format(&node.f, m.format);
-    COMMAND(c, format_raise, FORMAT_RAISE, m);
-    assert_int_equal(fx_run(&node.f, &c), 0);
-}
-
-static void finalize(void)
-{
-    format_raise(STORE_FORMAT_COLD_ENTRY);
-}
-
 static void put(unsigned i, struct slice header)
 {
     struct body_hash hash = cold_hash(i);
@@ -251,44 +237,6 @@ static void collect(void)
         continue;
 }
 
-/* Looks where release 0.5.0 does. */
-static bool has_old_header(unsigned i)
-{
-    struct body_hash hash = cold_hash(i);
-    struct blob_log *log;
-    struct bytes *header = NULL;
-    index_stop();
-    assert_int_equal(blob_open(path_in(node.f.dir, "cold-index/headers"),
-                               &(struct blob_options){.segment_bytes = 1 << 22}, &log, &node.e),
-                     0);
-    bool has = blob_read(log, &hash, &header) == 0;
-    assert_true(!has || slice_eq(bytes_slice(header), buf_slice(&bulky)));
-    bytes_unref(&header);
-    blob_close(&log);
-    reopen(0);
-    return has;
-}
-
-static void old_entries_are_converted_after_finalizing(void **state)
-{
-    struct body_hash hash = cold_hash(0);
-    (void)state;
-    put(0, buf_slice(&bulky));
-    put(1, buf_slice(&bulky));
-    put(2, SLICE_LITERAL("Received: \x7f\r\n\r\n")); /* from a node that is ahead */
-    cold_index_add(x, &hash, slice_make(NULL, 0));
-    assert_int_equal(form_of(0), WHOLE);
-    assert_true(has_old_header(0));
-    assert_false(has_old_header(2));
-    finalize();
-    cold_index_add(x, &hash, slice_make(NULL, 0));
-    collect();
-    assert_int_equal(form_of(0), ABRIDGED);
-    assert_false(has_old_header(0));
-    assert_int_equal(form_of(1), WHOLE);
-}
-
-/* Looks where release 0.7.0 does. */
 static bool has_version_1(unsigned i)
 {
     struct body_hash key = cold_hash(i);
@@ -313,45 +261,21 @@ static void message_add(unsigned i, const char *summary)
     assert_int_equal(cold_run(&node), 0);
 }
 
-static bool cancel(void *arg, uint64_t done, uint64_t total)
-{
-    (void)arg;
-    (void)done;
-    (void)total;
-    return false;
-}
-
-static void version_2_waits_for_finalizing_and_room(void **state)
+static void a_message_with_a_summary_gets_version_2(void **state)
 {
     (void)state;
-    finalize();
     message_add(BODIES, "first");
-    message_add(BODIES + 1, "second");
     put(BODIES, buf_slice(&bulky));
-    assert_true(has_version_1(BODIES));
-    assert_false(cold_index_shrink_is_due(x));
-    format_raise(STORE_FORMAT_COLD_SUMMARY);
-    put(BODIES + 1, buf_slice(&bulky));
-    assert_false(has_version_1(BODIES + 1));
-    reopen((uint64_t)1 << 55);
-    assert_false(cold_index_shrink_is_due(x));
-    reopen(0);
-    assert_int_equal(cold_index_shrink(x, &(struct store_watch){NULL, cancel}, &node.e), ERR_CANCELED);
-    assert_true(cold_index_shrink_is_due(x));
-    assert_int_equal(cold_index_shrink(x, NULL, &node.e), 0);
-    reopen(0);
-    assert_false(cold_index_shrink_is_due(x));
+    put(0, buf_slice(&bulky));
+    assert_true(!has_version_1(BODIES) && has_version_1(0));
     collect();
-    assert_false(has_version_1(BODIES));
-    assert_int_equal(form_of(BODIES), ABRIDGED);
-    assert_int_equal(form_of(BODIES + 1), ABRIDGED);
+    assert_true(form_of(BODIES) == ABRIDGED && form_of(0) == ABRIDGED);
 }
 
 static void a_message_can_return_with_another_summary(void **state)
 {
     const struct body_hash hash = cold_hash(BODIES);
     (void)state;
-    format_raise(STORE_FORMAT_COLD_SUMMARY);
     message_add(BODIES, "first");
     put(BODIES, buf_slice(&bulky));
     assert_true(cold_index_has(x, &hash));
@@ -368,7 +292,6 @@ static void purged_mail_is_collected(void **state)
 {
     (void)state;
     put(0, buf_slice(&bulky));
-    finalize();
     put(1, buf_slice(&bulky));
     put(2, SLICE_LITERAL("Received: a short header stays whole\r\n\r\n"));
     cold_expunge(&node, "1:2");
@@ -382,7 +305,6 @@ static void the_oldest_are_evicted_when_space_is_short(void **state)
 {
     const uint64_t reserve = (uint64_t)1 << 55;
     (void)state;
-    finalize();
     put(0, buf_slice(&bulky));
     segments_fill();
     reopen(reserve);
@@ -416,9 +338,8 @@ int main(void)
         cmocka_unit_test(version_1_is_read),
         cmocka_unit_test(version_2_is_read),
         cmocka_unit_test(both_versions_give_the_same_entry),
-        cmocka_unit_test_setup_teardown(version_2_waits_for_finalizing_and_room, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_message_with_a_summary_gets_version_2, setup, teardown),
         cmocka_unit_test_setup_teardown(a_message_can_return_with_another_summary, setup, teardown),
-        cmocka_unit_test_setup_teardown(old_entries_are_converted_after_finalizing, setup, teardown),
         cmocka_unit_test_setup_teardown(purged_mail_is_collected, setup, teardown),
         cmocka_unit_test_setup_teardown(the_oldest_are_evicted_when_space_is_short, setup, teardown),
         cmocka_unit_test_setup_teardown(a_failed_write_is_reported, setup, teardown),

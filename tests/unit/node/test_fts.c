@@ -23,15 +23,9 @@ static int setup(void **state)
     (void)state;
     rule = TEXT_EXACT;
     path = path_in(folder_make(), "index");
-    return fts_open(path, FTS_WRITE, &f);
-}
-
-static int compact_setup(void **state)
-{
-    int rc = setup(state);
-    fts_allow_compact(f);
+    assert_int_equal(fts_open(path, FTS_WRITE, &f), 0);
     f->inverts_early = true;
-    return rc;
+    return 0;
 }
 
 static int teardown(void **state)
@@ -217,32 +211,44 @@ static void tables_of_numbers_are_not_scanned_in_vain(void **state)
     assert_true(count(FTS_BODY, "90417733") == 1 && count(FTS_BODY, "nv") == 1);
 }
 
-/* Documents without links have the bytes of FTS_VERSION_OLD, so only the marks and the new tokens have to be taken away. */
-static void an_old_file_is_read_and_upgraded(void **state)
+/* Gives each shard the FTS5 table of 0.7.0, whose tokenizer no longer exists, in place of its lists and pairs. */
+static void shards_make_old(int shards)
 {
-    uint64_t listed[2];
+    for (int id = 1; id <= shards; id++)
+        fts_exec(
+            f,
+            "CREATE VIRTUAL TABLE postings%d USING fts5(text, content='', detail=none, columnsize=0, tokenize=ascii);"
+            "INSERT INTO postings%d(rowid, text) VALUES(1, 'leftover')",
+            id, id);
+    fts_exec(f,
+             "UPDATE shards SET finished = finished & ~%d; DELETE FROM blobs WHERE id %% %d >= %d;"
+             "PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, '=ascii', '=merlion')",
+             SHARD_HAS_LISTS, SHARD_BLOBS, BLOB_PAIRS);
+    assert_true(f->error == 0 && file_has(SLICE_LITERAL("leftover")));
+}
+
+static bool has_no_fts5_table(void)
+{
+    return !fts_number(f, fts_sql(f, "SELECT count(*) FROM sqlite_schema WHERE name LIKE 'postings%'", 0, NULL)) &&
+           !file_has(SLICE_LITERAL("leftover"));
+}
+
+static void documents_without_links_are_ignored_and_discarded(void **state)
+{
+    uint64_t listed;
 
     (void)state;
-    message_index(f, 1, SLICE_LITERAL("\r\nCall 6555 0142"));
-    fill(2, 599);
-    fts_exec(f,
-             "UPDATE shards SET finished = 0; UPDATE blobs SET data = zeroblob(length(data)) WHERE id %% %d >= %d;"
-             "PRAGMA user_version = %d",
-             SHARD_BLOBS, BLOB_PAIRS, (int)(fts_mark_of(FTS_VERSION_OLD) % INT_MAX) + 1);
+    fill(1, SHARD_SLOTS + 600);
+    shards_make_old(1);
+    fts_exec(f, "UPDATE shards SET finished = %d WHERE id = 1", SHARD_FINISHED);
     reopen(FTS_WRITE);
-    assert_true(fts_is_old(f));
-    message_index(f, 601, SLICE_LITERAL("Content-Type: text/html\r\n\r\n<a href=//phish.example>x</a>"));
-    assert_true(fts_list_current(f, FTS_MESSAGE, 0, listed, 2) == 1 && listed[0] == 601);
-    rule = TEXT_TYPED;
-    do
-        assert_true(count(FTS_BODY, "even q3") == 300 && count(FTS_BODY, "65550142") == 1 &&
-                    count(FTS_LINKED, "phish") == 1);
-    while (fts_maintain(f, FTS_TIDY) == 1);
-    reopen(FTS_READ);
-    assert_true(!fts_is_old(f) && count(FTS_BODY, "q3 even ") == 0);
-    struct fts_search *s = index_search(f, &(struct fts_term){FTS_LINKED, rule, SLICE_LITERAL("phish")}, 1);
-    assert_true(fts_search_lacks_links(s, 600) && !fts_search_lacks_links(s, 601));
-    fts_search_free(&s);
+    assert_true(fts_has_outdated(f) == 1 && verdict(FTS_LINKED, "phish", 2, FTS_MESSAGE) == FTS_UNKNOWN);
+    assert_int_equal(count(FTS_BODY, "even q3"), 300);
+    assert_true(fts_discard_outdated(f) == 0 && fts_has_outdated(f) == 0 && has_no_fts5_table());
+    assert_true(fts_list(f, FTS_MESSAGE, 0, &listed, 1) == 1 && listed == SHARD_SLOTS + 1);
+    assert_true(compressed_has("word8200x") && !compressed_has("word77x"));
+    fill(1, 600);
+    assert_int_equal(count(FTS_BODY, "even q3"), 600);
 }
 
 static void a_purge_erases_words(void **state)
@@ -354,32 +360,29 @@ static void a_posting_list_has_fixed_bytes(void **state)
     }
 }
 
-static bool has_version(int version)
+static int user_version(int version)
 {
-    return fts_number(f, fts_sql(f, "PRAGMA user_version", 0, NULL)) == (int)(fts_mark_of(version) % INT_MAX) + 1;
+    return (int)(fts_mark_of(version) % INT_MAX) + 1;
 }
 
 /* Closing the file after each step is as good as a crash, because a step is one transaction. */
-static void a_file_is_converted_in_steps(void **state)
+static void fts5_postings_are_built_again_from_the_text(void **state)
 {
     const unsigned n = SHARD_SLOTS + 600;
 
     (void)state;
     fill(1, n);
-    size_t before = file_read().n;
-    assert_true(has_version(FTS_VERSION) && fts_unconverted(f) == n && !dictionary_has("even"));
-    fts_allow_compact(f);
-    for (int64_t left = 600; left >= 0; left -= 600) {
-        assert_true(fts_convert(f) == 0 && fts_unconverted(f) == left);
-        do {
-            reopen(FTS_WRITE);
-            assert_true(count(FTS_BODY, "even q3") == n / 2 && count(FTS_BODY, "rd77x") == 1 &&
-                        count(FTS_BODY, "合") == n / 2);
-            assert_in_range(file_read().n, 1, before);
-        } while (fts_maintain(f, FTS_INVERT) == 1);
-    }
-    assert_true(has_version(FTS_VERSION_COMPACT) && fts_unconverted(f) == 0 && dictionary_has("even"));
-    assert_in_range(file_read().n, 1, before * 2 / 3);
+    shards_make_old(2);
+    fts_exec(f, "PRAGMA user_version = %d", user_version(FTS_VERSION));
+    do {
+        reopen(FTS_WRITE);
+        assert_true(count(FTS_BODY, "even q3") == n / 2 && count(FTS_BODY, "rd77x") == 1 &&
+                    count(FTS_BODY, "合") == n / 2);
+    } while (fts_maintain(f, FTS_TIDY) == 1);
+    assert_true(f->error == 0 && fts_needs_purge(f) == 0 && has_no_fts5_table());
+    assert_int_equal(fts_number(f, fts_sql(f, "PRAGMA user_version", 0, NULL)), user_version(1003)); /* as 0.8.0 */
+    reopen(FTS_READ);
+    assert_true(count(FTS_BODY, "even") == n / 2 && f->block.decompressed == 0);
 }
 
 /* Rows that grow and shrink move between pages. */
@@ -563,10 +566,6 @@ static void hostile_mail_is_bounded_and_found(void **state)
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-#define COMPACT(name)                                                                                                  \
-    {                                                                                                                  \
-#name ", compact", name, compact_setup, teardown, NULL                                                         \
-    }
 
 int main(void)
 {
@@ -576,7 +575,7 @@ int main(void)
         TEST(noise_is_small_and_rarely_matches),
         TEST(a_phrase_scans_only_what_a_page_needs),
         TEST(tables_of_numbers_are_not_scanned_in_vain),
-        TEST(an_old_file_is_read_and_upgraded),
+        TEST(documents_without_links_are_ignored_and_discarded),
         TEST(a_purge_erases_words),
         TEST(deleted_rows_leave_no_copy),
         TEST(a_search_survives_changes_between_steps),
@@ -587,17 +586,9 @@ int main(void)
         TEST(attachment_text_is_a_document_of_its_own),
         TEST(hostile_mail_is_bounded_and_found),
         TEST(a_posting_list_has_fixed_bytes),
-        TEST(a_file_is_converted_in_steps),
-        COMPACT(the_first_step_of_a_purge_replaces_the_dictionary),
-        COMPACT(text_that_hardly_compresses_gets_no_dictionary),
-        COMPACT(one_word_is_decided_without_any_text),
-        COMPACT(a_phrase_scans_only_what_a_page_needs),
-        COMPACT(tables_of_numbers_are_not_scanned_in_vain),
-        COMPACT(a_purge_erases_words),
-        COMPACT(a_search_survives_changes_between_steps),
-        COMPACT(damage_is_never_a_wrong_answer),
-        COMPACT(a_reader_recovers_from_a_crash),
-        COMPACT(hostile_mail_is_bounded_and_found),
+        TEST(fts5_postings_are_built_again_from_the_text),
+        TEST(the_first_step_of_a_purge_replaces_the_dictionary),
+        TEST(text_that_hardly_compresses_gets_no_dictionary),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

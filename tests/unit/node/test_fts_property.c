@@ -184,9 +184,7 @@ static void churn(struct fts *f, unsigned changes)
     }
 }
 
-enum form { PLAIN, COMPACT, CONVERTED };
-
-static void stages_compare(enum form form)
+static void stages_compare(void)
 {
     const char *path = path_in(folder_make(), "index");
     struct fts *writer, *reader;
@@ -194,19 +192,11 @@ static void stages_compare(enum form form)
     assert_int_equal(fts_open(path, FTS_WRITE, &writer), 0);
     assert_int_equal(fts_open(path, FTS_READ, &reader), 0);
     memset(is_indexed, 0, sizeof is_indexed);
-    if (form == COMPACT)
-        fts_allow_compact(writer);
     churn(writer, 2 * MESSAGES);
-    if (form == PLAIN)
-        compare(reader, "not inverted");
+    compare(reader, "not inverted");
     index_pad(writer, PADDING, 2048);
     index_settle(writer, FTS_INVERT);
     churn(writer, MESSAGES / 3);
-    if (form == CONVERTED) {
-        fts_allow_compact(writer);
-        assert_int_equal(fts_convert(writer), 0);
-        assert_int_equal(fts_maintain(writer, FTS_INVERT), 1);
-    }
     compare(reader, "partly inverted");
     index_pad(writer, PADDING, 6000);
     churn(writer, MESSAGES / 5);
@@ -232,8 +222,7 @@ static void the_index_agrees_with_a_scan(void **state)
     text_keys_ready(automaton);
     for (unsigned m = 0; m < MESSAGES; m++)
         message_scan(buf_slice(&messages[m]), automaton, found[m]);
-    for (enum form form = PLAIN; form <= CONVERTED; form++)
-        stages_compare(form);
+    stages_compare();
     text_keys_free(&automaton);
 }
 

@@ -333,40 +333,12 @@ static void test_words_leave_within_a_week(void **state)
     }
 }
 
-static uint64_t unconverted(struct bench *b)
-{
-    static const char name[] = "\nmerlion_texts_unconverted ";
-    struct buf page = {0};
-    metrics_write(b->metrics, &page);
-    buf_append_byte(&page, 0);
-    uint64_t n = strtoull(strstr((char *)page.base, name) + strlen(name), NULL, 10);
-    buf_close(&page);
-    return n;
-}
-
-static void test_conversion_waits_for_the_format_and_its_turn(void **state)
+static void test_ngram_files_are_deleted(void **state)
 {
     struct bench *b = *state;
-    indexer_allow_conversion(b->indexer, true);
-    fill(b, 0, 600);
-    uint64_t before = texts_size(b->services.texts, b->account);
-    assert_true(!indexer_unconverted(b->indexer) && unconverted(b) == 600);
-    indexer_allow_conversion(b->indexer, false);
-    fx_format(&b->fx, STORE_FORMAT_COMPACT_INDEX);
-    Merlion__FormatRaise raise = MERLION__FORMAT_RAISE__INIT;
-    raise.format = STORE_FORMAT_COMPACT_INDEX;
-    COMMAND(c, format_raise, FORMAT_RAISE, raise);
-    assert_int_equal(fx_run(&b->fx, &c), 0);
+    shell_in(b->fx.dir, "mkdir -p texts cold-index/search && touch texts/0000000000000007 cold-index/search/segment");
     index_run(b);
-    assert_true(indexer_unconverted(b->indexer) && unconverted(b) == 600);
-    assert_int_equal(texts_size(b->services.texts, b->account), before);
-
-    indexer_allow_conversion(b->indexer, true);
-    index_run(b);
-    assert_true(!indexer_unconverted(b->indexer) && unconverted(b) == 0);
-    assert_in_range(b->services.texts_bytes, 1, before / 2);
-    assert_true(indexed(b) == 600 && hits(b, "word77word", FTS_MESSAGE) == 1 && unconverted(b) == 0);
-    assert_int_equal(metrics_sum(b->metrics, "merlion_texts_indexed_total", ""), 600); /* no message was read again */
+    shell_in(b->fx.dir, "test ! -e texts/0000000000000007 -a ! -e cold-index/search");
 }
 
 static void test_recovery_keeps_documents(void **state)
@@ -696,7 +668,7 @@ static void test_cold_bodies(void **state)
     assert_int_equal(metrics_sum(b->metrics, "merlion_texts_indexed_total", ""), 2);
 }
 
-static void test_an_old_index_is_upgraded_without_the_bucket(void **state)
+static void test_documents_without_links_are_indexed_again(void **state)
 {
     struct bench *b = *state;
     struct cold_source bucket = {.get = bucket_get};
@@ -709,16 +681,15 @@ static void test_an_old_index_is_upgraded_without_the_bucket(void **state)
     fill(b, 0, 100);
     texts_path(b->services.texts, b->account, path);
     assert_int_equal(fts_open(path, FTS_WRITE, &f), 0);
-    fts_exec(f, "UPDATE shards SET finished = 0; PRAGMA user_version = %d",
-             (int)(fts_mark_of(FTS_VERSION_OLD) % INT_MAX) + 1);
+    fts_exec(f, "UPDATE shards SET finished = 0");
     fts_close(&f);
-    assert_int_equal(indexed(b), 100);
+    assert_int_equal(indexed(b), 0);
     indexer_restart(b, 0);
     index_run(b);
     index_run(b);
     assert_int_equal(indexed(b), 100);
-    assert_int_equal(metrics_sum(b->metrics, "merlion_texts_indexed_total", ""), 101 + 100);
-    assert_int_equal(metrics_sum(b->metrics, "merlion_texts_bucket_reads_total", ""), 1);
+    assert_int_equal(metrics_sum(b->metrics, "merlion_texts_indexed_total", ""), 2 * 101);
+    assert_int_equal(metrics_sum(b->metrics, "merlion_texts_bucket_reads_total", ""), 2);
     assert_int_equal(needs_purge(b), 0);
 }
 
@@ -738,8 +709,8 @@ int main(int argc, char **argv)
         ROUNDS(test_write_failure_is_reported),
         ROUNDS(test_purged_mail_leaves),
         ROUNDS(test_words_leave_within_a_week),
-        ROUNDS(test_an_old_index_is_upgraded_without_the_bucket),
-        ROUNDS(test_conversion_waits_for_the_format_and_its_turn),
+        ROUNDS(test_documents_without_links_are_indexed_again),
+        ROUNDS(test_ngram_files_are_deleted),
         ROUNDS(test_recovery_keeps_documents),
         ROUNDS(test_gives_way),
         ROUNDS(test_shrinks_while_paused),

@@ -108,12 +108,6 @@ static bool lookup_is_deferred(const struct text_lookup *l, uint64_t content)
     return own->defers && content % 2 && own->verified != content;
 }
 
-static bool lookup_lacks_links(const struct text_lookup *l, uint64_t content)
-{
-    (void)l;
-    return content % 5 == 0;
-}
-
 static enum fts_verdict lookup_verdict(const struct text_lookup *l, unsigned term, uint64_t content, bool attached)
 {
     static const enum fts_verdict verdicts[] = {FTS_NO, FTS_YES, FTS_UNKNOWN};
@@ -141,9 +135,9 @@ static bool lookup_next(struct text_lookup *l, uint32_t *uid_r, uint64_t *conten
 
 static struct text_lookup *lookup_new(struct backend *b, uint64_t account, const struct fts_term *terms, unsigned n)
 {
-    static const struct text_lookup_ops ops = {lookup_close,  lookup_step,        lookup_bytes,       lookup_defer,
-                                               lookup_verify, lookup_is_deferred, lookup_lacks_links, lookup_verdict,
-                                               lookup_enter,  lookup_next};
+    static const struct text_lookup_ops ops = {lookup_close,   lookup_step,   lookup_bytes,
+                                               lookup_defer,   lookup_verify, lookup_is_deferred,
+                                               lookup_verdict, lookup_enter,  lookup_next};
     struct lookup *l = mem_alloc(sizeof *l);
     (void)account, (void)terms, (void)n;
     *l = (struct lookup){.base.ops = &ops, .fb = fake_of(b)};

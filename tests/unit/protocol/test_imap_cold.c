@@ -97,13 +97,6 @@ static void timeouts_do_not_add_up(void **state)
     imap_client_talk(&c, "a SEARCH SEEN\r\n", "* SEARCH\r\na OK SEARCH completed\r\n");
 }
 
-static bool old_index_lacks(struct backend *b, const struct body_hash *hash, struct slice text)
-{
-    (void)b;
-    (void)hash;
-    return slice_eq(text, SLICE_LITERAL("refrigerator"));
-}
-
 static void searches_are_complete_or_fail(void **state)
 {
     static const char none[] = "* SEARCH\r\na OK SEARCH completed\r\n",
@@ -114,9 +107,6 @@ static void searches_are_complete_or_fail(void **state)
     imap_client_talk(&c, "a SEARCH HEADER X-None news\r\n", none);
     imap_client_talk(&c, "a SEARCH BODY refrigerator\r\n", UNAVAILABLE);
     imap_client_talk(&c, "a SORT (DATE) UTF-8 NOT BODY refrigerator\r\n", UNAVAILABLE);
-    fb->mailbox_ops.old_index_lacks = old_index_lacks;
-    imap_client_talk(&c, "a SEARCH BODY refrigerator\r\n", none);
-    imap_client_talk(&c, "a SEARCH NOT TEXT refrigerator\r\n", one);
     imap_client_talk(&c, "a SEARCH BODY apple\r\n", UNAVAILABLE);
     fb->readable_bytes = 0;
     imap_client_talk(&c, "a SEARCH BODY apple\r\n", one);

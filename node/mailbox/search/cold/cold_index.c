@@ -2,7 +2,6 @@
 #include "node/mailbox/search/cold/cold_index.h"
 
 #include "base/crash.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/tree.h"
 #include "node/core/runtime/disk_space.h"
@@ -23,14 +22,15 @@ enum {
     QUEUED_THROTTLE = 4 << 20, /* bytes that are not written yet */
     QUEUED_MAX = 16 << 20,
     HOT_SEGMENTS_MIN = 2, /* tiering cannot free the segment that is being written, nor one that is half hot */
-    CONVERT_ROWS = 256,   /* in one view */
     PIECE = 256 * 1024,
-    SYNCED_SIZE = 16, /* u64 format, u64 email id */
+    SYNCED_SIZE = 16, /* u64 SYNCED_VERSION, u64 email id */
+    SYNCED_VERSION = 7,
 };
 
-/* Before STORE_FORMAT_COLD_ENTRY, header and preview are plain records of their own. SMALL_ENTRY has version 2. A message that is
- * purged and stored again can have another summary, which does not decode its SMALL_ENTRY, and then gets an ENTRY. */
-enum record_kind { SMALL_ENTRY, ENTRY, OLD_HEADER, OLD_PREVIEW, KINDS };
+/* SMALL_ENTRY has version 2, and is lost if store_summary ever returns other bytes for a stored message. A message that is purged
+ * and stored again can have another summary, which does not decode its SMALL_ENTRY, and then gets an ENTRY. Records with other
+ * keys are garbage. */
+enum record_kind { SMALL_ENTRY, ENTRY, KINDS };
 
 struct cold_index {
     struct services *services;
@@ -45,8 +45,6 @@ struct cold_index {
     pthread_mutex_t lock;           /* queued, and running `written` */
     pthread_cond_t drained;
     size_t queued;
-    uint64_t converted;            /* email id */
-    char converted_mark[PATH_MAX]; /* a file that exists once all entries are converted */
 };
 
 struct pending {
@@ -102,7 +100,7 @@ static struct blob_log *log_for_writing(struct cold_index *x)
 /* Its own inverse. */
 static struct body_hash key_of(const struct body_hash *hash, enum record_kind kind)
 {
-    static const uint64_t masks[KINDS] = {[SMALL_ENTRY] = 2, [ENTRY] = 1, [OLD_HEADER] = 0, [OLD_PREVIEW] = UINT64_MAX};
+    static const uint64_t masks[KINDS] = {[SMALL_ENTRY] = 2, [ENTRY] = 1};
     struct body_hash key = *hash;
     put_le64(key.b, get_le64(key.b) ^ masks[kind]);
     return key;
@@ -119,11 +117,6 @@ static struct bytes *record_read(struct cold_index *x, const struct body_hash *h
     struct body_hash key = key_of(hash, kind);
     struct bytes *value;
     return log_of(x) && blob_read(log_of(x), &key, &value) == 0 ? value : NULL;
-}
-
-static bool may_roll_back(const struct cold_index *x)
-{
-    return store_format(x->services->store) < STORE_FORMAT_COLD_ENTRY;
 }
 
 /* NULL: the state has no such message. */
@@ -153,17 +146,12 @@ static bool entry_read(struct cold_index *x, const struct body_hash *hash, enum 
 
 bool cold_index_get(struct cold_index *x, const struct body_hash *hash, struct cold_entry *e_r)
 {
-    if (entry_read(x, hash, SMALL_ENTRY, e_r) || entry_read(x, hash, ENTRY, e_r))
-        return true;
-    e_r->header = record_read(x, hash, OLD_HEADER);
-    e_r->preview = e_r->header ? record_read(x, hash, OLD_PREVIEW) : NULL;
-    return e_r->header != NULL;
+    return entry_read(x, hash, SMALL_ENTRY, e_r) || entry_read(x, hash, ENTRY, e_r);
 }
 
 bool cold_index_has(struct cold_index *x, const struct body_hash *hash)
 {
-    return !x || entry_read(x, hash, SMALL_ENTRY, NULL) || record_exists(x, hash, ENTRY) ||
-           (may_roll_back(x) && record_exists(x, hash, OLD_HEADER));
+    return !x || entry_read(x, hash, SMALL_ENTRY, NULL) || record_exists(x, hash, ENTRY);
 }
 
 /* ---- writing ---- */
@@ -213,28 +201,17 @@ static void record_write(struct cold_index *x, const struct body_hash *hash, enu
     blob_append(log_of(x), &p->append);
 }
 
-static void entry_write(struct cold_index *x, const struct body_hash *hash, struct slice header, struct slice preview)
+void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct slice header, struct slice preview)
 {
+    if (header.n == 0 || header.n > COLD_HEADER_MAX || preview.n > COLD_PREVIEW_MAX || cold_index_has(x, hash))
+        return;
     struct buf entry = {0};
-    bool is_small =
-        store_format(x->services->store) >= STORE_FORMAT_COLD_SUMMARY && !record_exists(x, hash, SMALL_ENTRY);
+    bool is_small = !record_exists(x, hash, SMALL_ENTRY);
     struct bytes *summary = is_small ? summary_read(x, hash, &(struct store_content){0}) : NULL;
     cold_entry_encode(header, preview, bytes_slice(summary), &entry);
     record_write(x, hash, bytes_slice(summary).n > 0 ? SMALL_ENTRY : ENTRY, buf_slice(&entry));
     bytes_unref(&summary);
     buf_close(&entry);
-}
-
-void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct slice header, struct slice preview)
-{
-    if (header.n == 0 || header.n > COLD_HEADER_MAX || preview.n > COLD_PREVIEW_MAX || cold_index_has(x, hash))
-        return;
-    if (may_roll_back(x) && cold_header_suffices(header, NULL)) {
-        record_write(x, hash, OLD_PREVIEW, preview);
-        record_write(x, hash, OLD_HEADER, header);
-        return;
-    }
-    entry_write(x, hash, header, preview);
 }
 
 static void queue_wait(struct cold_index *x, size_t queued_max)
@@ -319,7 +296,7 @@ void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct s
     struct cold_entry e = {0};
     if (cold_index_has(x, hash) || !(m.summary = summary_read(x, hash, &m.content)))
         return;
-    if (m.content.pack && !cold_index_get(x, hash, &e)) {
+    if (m.content.pack) {
         e.header = header_read(&m);
         e.preview = e.header ? preview_compute(&m) : NULL;
     }
@@ -335,8 +312,7 @@ void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct s
 static bool is_replaced(struct cold_index *x, const struct body_hash *hash, enum record_kind kind)
 {
     const struct body_hash small = key_of(hash, SMALL_ENTRY);
-    return kind != SMALL_ENTRY && ((blob_has(log_of(x), &small) && entry_read(x, hash, SMALL_ENTRY, NULL)) ||
-                                   (kind != ENTRY && record_exists(x, hash, ENTRY)));
+    return kind == ENTRY && blob_has(log_of(x), &small) && entry_read(x, hash, SMALL_ENTRY, NULL);
 }
 
 static bool is_live(void *arg, const struct body_hash *key)
@@ -390,63 +366,14 @@ uint64_t cold_index_trim(struct cold_index *x)
 
 /* ---- shrinking ---- */
 
-struct batch {
-    struct body_hash hash[CONVERT_ROWS];
-    unsigned n;
-    uint64_t last; /* email id */
-};
-
-static bool batch_add(void *arg, const struct store_content *c)
-{
-    struct batch *b = arg;
-    b->hash[b->n++] = c->hash;
-    b->last = c->email_id;
-    return b->n < CONVERT_ROWS;
-}
-
-static bool conversion_is_due(struct cold_index *x)
-{
-    return store_format(x->services->store) >= STORE_FORMAT_COLD_SUMMARY && access(x->converted_mark, F_OK) != 0 &&
-           disk_space_without_bodies(x->data, 0).free >= disk_free_minimum(x->reserve) + QUEUED_MAX;
-}
-
-static int batch_convert(struct cold_index *x)
-{
-    struct batch b = {.last = x->converted};
-    struct store_view *v;
-    int rc = store_view_open(x->services->store, &v);
-    if (rc)
-        return rc;
-    store_content_each(v, x->converted, batch_add, &b);
-    store_view_close(&v);
-    for (const struct body_hash *hash = b.hash; hash < b.hash + b.n; hash++) {
-        struct cold_entry e = {0};
-        cold_index_throttle(x);
-        if (!record_exists(x, hash, SMALL_ENTRY) && entry_read(x, hash, ENTRY, &e))
-            entry_write(x, hash, bytes_slice(e.header), bytes_slice(e.preview));
-        cold_entry_close(&e);
-    }
-    queue_wait(x, 0);
-    if ((rc = x->failure) != 0)
-        return rc;
-    x->converted = b.last;
-    const int error = b.n < CONVERT_ROWS ? file_replace(x->converted_mark, slice_make("", 0), FILE_DURABLE) : 0;
-    return error ? err_from_errno(error) : 0;
-}
-
 bool cold_index_shrink_is_due(struct cold_index *x)
 {
-    return log_of(x) && (conversion_is_due(x) || blob_index_rewrite_is_due(log_of(x)));
+    return log_of(x) && blob_index_rewrite_is_due(log_of(x));
 }
 
 int cold_index_shrink(struct cold_index *x, const struct store_watch *watch, struct err_detail *e)
 {
-    int rc = 0;
-    while (rc == 0 && log_of(x) && conversion_is_due(x))
-        rc = !watch || watch->step(watch->arg, 0, 0) ? batch_convert(x) : ERR_CANCELED;
-    if (rc)
-        return err_set(e, rc, "cannot convert the cold index: %s", err_text(rc));
-    return log_of(x) && blob_index_rewrite_is_due(log_of(x)) ? blob_index_rewrite(log_of(x), watch, e) : 0;
+    return cold_index_shrink_is_due(x) ? blob_index_rewrite(log_of(x), watch, e) : 0;
 }
 
 /* ---- progress of cold_index_sync.c ---- */
@@ -458,24 +385,24 @@ static int synced_open(const struct cold_index *x, int flags)
     return open(path, flags | O_CLOEXEC, 0600);
 }
 
-uint64_t cold_index_synced(struct cold_index *x, uint32_t format)
+uint64_t cold_index_synced(struct cold_index *x)
 {
     uint8_t b[SYNCED_SIZE];
     int fd = x ? synced_open(x, O_RDONLY) : -1;
-    bool valid = fd >= 0 && read(fd, b, sizeof b) == sizeof b && get_le64(b) == format;
+    bool valid = fd >= 0 && read(fd, b, sizeof b) == sizeof b && get_le64(b) == SYNCED_VERSION;
     if (fd >= 0)
         close(fd);
     return valid ? get_le64(b + 8) : 0;
 }
 
 /* If this fails, some messages are looked at again after a restart. */
-void cold_index_synced_set(struct cold_index *x, uint32_t format, uint64_t email_id)
+void cold_index_synced_set(struct cold_index *x, uint64_t email_id)
 {
     uint8_t b[SYNCED_SIZE];
     int fd = x ? synced_open(x, O_WRONLY | O_CREAT) : -1;
     if (fd < 0)
         return;
-    put_le64(b, format);
+    put_le64(b, SYNCED_VERSION);
     put_le64(b + 8, email_id);
     (void)!write(fd, b, sizeof b);
     close(fd);
@@ -497,7 +424,6 @@ struct cold_index *cold_index_open(struct services *s, const char *data, uint64_
     snprintf(x->data, sizeof x->data, "%s", data);
     snprintf(x->dir, sizeof x->dir, "%s/cold-index", data);
     snprintf(x->log_dir, sizeof x->log_dir, "%s/cold-index/headers", data);
-    snprintf(x->converted_mark, sizeof x->converted_mark, "%s/converted", x->dir);
     pthread_mutex_init(&x->open_lock, NULL);
     pthread_mutex_init(&x->lock, NULL);
     pthread_cond_init(&x->drained, NULL);

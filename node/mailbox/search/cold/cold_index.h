@@ -12,11 +12,6 @@
 #include "node/core/runtime/services.h"
 #include "node/mailbox/search/cold/cold_entry.h"
 
-/* Until this format is active, headers are stored whole, as release 0.5.0 reads them. */
-enum { STORE_FORMAT_COLD_ENTRY = 5 };
-/* From this one on, entries have version 2. They are lost if store_summary ever returns other bytes for a stored message. */
-enum { STORE_FORMAT_COLD_SUMMARY = 7 };
-
 struct cold_index;
 /* reserve: bytes that the disk must keep free for mail. */
 struct cold_index *cold_index_open(struct services *s, const char *data, uint64_t reserve, struct metrics *m);
@@ -26,11 +21,10 @@ void cold_index_close(struct cold_index **x);
 bool cold_index_get(struct cold_index *x, const struct body_hash *hash, struct cold_entry *e_r);
 /* Does nothing if the index has the entry, or if the header is empty or a length exceeds its limit. */
 void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct slice header, struct slice preview);
-/* An entry that still has to be converted does not count. */
 bool cold_index_has(struct cold_index *x, const struct body_hash *hash);
 
-/* Adds the missing entry of a cold message: converts that of an earlier format, or makes it from `front` (the first bytes of the body;
- * may be empty) and the blob log. Does nothing for other bodies. */
+/* Adds the missing entry of a cold message, made from `front` (the first bytes of the body; may be empty) and the blob log.
+ * Does nothing for other bodies. */
 void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct slice front);
 /* Waits until little is left to be written. Call it between many additions, or some are dropped. */
 void cold_index_throttle(struct cold_index *x);
@@ -43,15 +37,13 @@ uint64_t cold_index_collect(struct cold_index *x);
  * Returns the bytes freed. Cheap when there is space. The thread of cold_index_collect. */
 uint64_t cold_index_trim(struct cold_index *x);
 
-/* Shrinking converts entries to version 2, and rewrites the log's index if that is due (store/index_rewrite.h has the results).
- * cold_index_collect frees the old entries, after which it is due again. Conversion returns 0 early, and is not due, while the disk is
- * near its minimum of free space. watch may be NULL, and gets no totals during conversion. After ERR_CANCELED the next call resumes.
+/* Shrinking rewrites the log's index (store/index_rewrite.h has the results). watch may be NULL.
  * One thread at a time, which need not be that of cold_index_collect. */
 bool cold_index_shrink_is_due(struct cold_index *x);
 int cold_index_shrink(struct cold_index *x, const struct store_watch *watch, struct err_detail *e);
 
-/* The email id up to which the index was completed while that format was active. One thread at a time. */
-uint64_t cold_index_synced(struct cold_index *x, uint32_t format);
-void cold_index_synced_set(struct cold_index *x, uint32_t format, uint64_t email_id);
+/* The email id up to which the index was completed. One thread at a time. */
+uint64_t cold_index_synced(struct cold_index *x);
+void cold_index_synced_set(struct cold_index *x, uint64_t email_id);
 
 #endif

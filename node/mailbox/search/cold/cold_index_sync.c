@@ -1,11 +1,9 @@
-/* Goes through the bodies that tiering has considered, in the order of their email ids, once for each format:
+/* Goes through the bodies that tiering has considered, in the order of their email ids:
  *
- *   list those that lack an entry ──► convert old entries ──► ask all nodes for the rest ──► store the answers ──► list …
+ *   list those that lack an entry ──► ask all nodes ──► store the answers ──► list …
  *
  *   question = u64 VERSION, hashes
- *   answer   = for each hash, in order, as far as the answer has room: header and preview, each as u32 length (0: none), bytes
- *
- * Releases up to 0.5.0 send another number than VERSION. They and later ones give each other only unabridged headers. */
+ *   answer   = for each hash, in order, as far as the answer has room: header and preview, each as u32 length (0: none), bytes */
 #include "node/mailbox/search/cold/cold_index_sync.h"
 
 #include "base/clock.h"
@@ -31,8 +29,7 @@ struct cold_index_sync {
     int status; /* of the run */
     unsigned tries;
     uint64_t self;
-    uint64_t done;   /* email id */
-    uint32_t format; /* for which `done` holds */
+    uint64_t done; /* email id */
 
     /* The batch. */
     uint64_t horizon, listed; /* email ids */
@@ -66,7 +63,7 @@ static void answer_work(struct compute_job *job)
     struct answer *a = container_of(job, struct answer, job);
     struct cold_index *x = a->services->cold_index;
     struct reader in = {.in = slice_make(a->asked->bytes, a->asked->n)};
-    bool is_current = read_u64(&in) == VERSION;
+    read_u64(&in); /* VERSION */
     int64_t end_ms = clock_steady_ms() + ANSWER_WORK_MS;
     while (!in.failed && in.in.n >= BODY_HASH_SIZE && buf_len(&a->bytes) + MESSAGE_BYTES_MAX <= QUESTION_ANSWER_MAX) {
         struct body_hash hash;
@@ -74,8 +71,8 @@ static void answer_work(struct compute_job *job)
         cold_index_add(x, &hash, slice_make(NULL, 0));
         struct cold_entry e;
         cold_index_get(x, &hash, &e);
-        value_append(&a->bytes, is_current || cold_header_suffices(bytes_slice(e.header), NULL) ? e.header : NULL);
-        value_append(&a->bytes, is_current ? e.preview : NULL);
+        value_append(&a->bytes, e.header);
+        value_append(&a->bytes, e.preview);
         cold_entry_close(&e);
         if (clock_steady_ms() > end_ms)
             break;
@@ -124,34 +121,16 @@ static bool content_list(void *arg, const struct store_content *c)
 static void done_set(struct cold_index_sync *y, uint64_t email_id)
 {
     if (email_id != y->done)
-        cold_index_synced_set(y->services->cold_index, y->format, email_id);
+        cold_index_synced_set(y->services->cold_index, email_id);
     y->done = email_id;
-}
-
-/* Leaves in the batch what only another node can have. */
-static void batch_convert(struct cold_index_sync *y)
-{
-    struct cold_index *x = y->services->cold_index;
-    unsigned n = 0;
-    for (unsigned i = 0; i < y->n; i++) {
-        cold_index_throttle(x);
-        cold_index_add(x, &y->hash[i], slice_make(NULL, 0));
-        if (cold_index_has(x, &y->hash[i]))
-            continue;
-        y->hash[n] = y->hash[i];
-        y->email_id[n++] = y->email_id[i];
-    }
-    y->n = n;
 }
 
 static void list_work(struct compute_job *job)
 {
     struct cold_index_sync *y = container_of(job, struct cold_index_sync, job);
     struct store_view *v;
-    const uint32_t format = store_format(y->services->store);
-    if (format != y->format)
-        y->done = cold_index_synced(y->services->cold_index, format);
-    y->format = format;
+    if (y->done == 0)
+        y->done = cold_index_synced(y->services->cold_index);
     y->listed = y->done < y->horizon ? y->done : y->horizon; /* the horizon is lower after a restore */
     y->n = y->rows = 0;
     y->more = false;
@@ -160,7 +139,6 @@ static void list_work(struct compute_job *job)
         return;
     store_content_each(v, y->listed, content_list, y);
     store_view_close(&v);
-    batch_convert(y);
     if (y->n == 0)
         done_set(y, y->listed);
 }
@@ -258,7 +236,7 @@ int cold_index_sync_run(struct background_job *job)
         return rc;
     store_tiering_get(v, &t);
     store_view_close(&v);
-    if (t.cold_bodies == 0 || (t.horizon == y->done && store_format(y->services->store) == y->format))
+    if (t.cold_bodies == 0 || t.horizon == y->done)
         return (rc = cold_index_failure_take(y->services->cold_index)) ? rc : BACKGROUND_IDLE;
     y->run = job;
     y->horizon = t.horizon;

@@ -1,5 +1,5 @@
-/* Copies what the cold index lacks from the other nodes, so that a new node need not read the bucket to list cold mail, and converts
- * the entries of an earlier format. Main thread; the work is done on the low-priority pool. */
+/* Copies what the cold index lacks from the other nodes, so that a new node need not read the bucket to list cold mail.
+ * Main thread; the work is done on the low-priority pool. */
 #ifndef NODE_SEARCH_COLD_COLD_INDEX_SYNC_H
 #define NODE_SEARCH_COLD_COLD_INDEX_SYNC_H
 

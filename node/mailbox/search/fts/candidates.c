@@ -12,7 +12,6 @@ struct finder {
     const struct fts_pieces *pieces; /* being looked up */
     struct candidates *result;
     struct lists lists;
-    sqlite3_stmt *match; /* without SHARD_IS_COMPACT */
     struct buf query, vocabulary;
     bool is_probed;
 };
@@ -43,21 +42,12 @@ static void set_add_range(struct slot_set *s, uint32_t from, uint32_t end)
         slot_set_add(s, slot);
 }
 
-/* No token has a quotation mark. */
 static void token_find(struct finder *x, unsigned field, struct slice token, bool is_prefix, struct slot_set *out)
 {
     buf_truncate(&x->query, 0);
-    if (x->shard->flags & SHARD_IS_COMPACT) {
-        buf_append_byte(&x->query, field_letter(field));
-        buf_append_slice(&x->query, token);
-        lists_find(&x->lists, buf_slice(&x->query), is_prefix, out);
-        return;
-    }
-    buf_printf(&x->query, "\"%c%.*s\"%s", field_letter(field), (int)token.n, token.p, is_prefix ? "*" : "");
-    fts_check(x->f,
-              sqlite3_bind_text(x->match, 1, (const char *)x->query.base, (int)buf_len(&x->query), SQLITE_STATIC));
-    while (fts_row(x->f, x->match))
-        slot_set_add(out, (uint64_t)sqlite3_column_int64(x->match, 0));
+    buf_append_byte(&x->query, field_letter(field));
+    buf_append_slice(&x->query, token);
+    lists_find(&x->lists, buf_slice(&x->query), is_prefix, out);
 }
 
 /* Adds the documents with a token that contains the piece. False: that takes more than `limit` lookups, and nothing is added. */
@@ -133,8 +123,7 @@ static void piece_find(struct finder *x, unsigned field, unsigned number, size_t
     const struct fts_piece *piece = &x->pieces->at[number];
     bool is_certain = x->pieces->is_whole && x->pattern->deciding >> field & 1;
 
-    if (!piece_expand(x, field, piece, limit, is_certain ? &x->result->certain : out) ||
-        (piece->is_number && !(x->shard->flags & SHARD_HAS_GRAMS)))
+    if (!piece_expand(x, field, piece, limit, is_certain ? &x->result->certain : out))
         memset(out, 0xff, sizeof *out);
     token_find(x, field, SLICE_LITERAL(MARK_UNLISTED), false, out);
     if (piece->kind == FTS_ASCII_WORD)
@@ -165,16 +154,15 @@ void candidates_find(struct fts *f, const struct shard *s, const struct fts_patt
     struct slot_set inverted = {0};
 
     memset(c_r, 0, sizeof *c_r);
-    set_add_range(&c_r->possible, s->inverted, s->count);
-    if (s->flags & SHARD_IS_COMPACT)
+    const uint32_t listed = s->flags & SHARD_HAS_LISTS ? s->inverted : 0;
+    set_add_range(&c_r->possible, listed, s->count);
+    if (listed > 0)
         lists_open(f, s, &x.lists);
-    else if (s->inverted > 0)
-        x.match = fts_prepare(f, "SELECT rowid FROM " POSTINGS "(?)", (long long)s->id);
     if (!f->error)
-        set_add_range(&inverted, 0, s->inverted);
+        set_add_range(&inverted, 0, listed);
     if (p->deciding) {
         struct slot_set left = inverted;
-        bool has_pairs = s->flags & SHARD_HAS_GRAMS && p->pair_n > 0;
+        bool has_pairs = listed > 0 && p->pair_n > 0;
         if (has_pairs)
             pairs_filter(f, s, p, &left);
         /* A phrase that most groups have fills a page sooner than its words are looked up. */
@@ -191,7 +179,6 @@ void candidates_find(struct fts *f, const struct shard *s, const struct fts_patt
             noise_probe(&x);
         fields_search(&x, p->hinting, &inverted);
     }
-    sqlite3_finalize(x.match);
     lists_close(&x.lists);
     buf_close(&x.query);
     buf_close(&x.vocabulary);

@@ -76,20 +76,6 @@ void fts_exec(struct fts *f, const char *format, ...)
         fts_check(f, sqlite3_exec(f->db, sql, NULL, NULL, NULL));
 }
 
-sqlite3_stmt *fts_prepare(struct fts *f, const char *format, ...)
-{
-    char sql[SQL_MAX];
-    sqlite3_stmt *s = NULL;
-    va_list args;
-
-    va_start(args, format);
-    ENSURE(vsnprintf(sql, sizeof sql, format, args) < SQL_MAX);
-    va_end(args);
-    if (!f->error)
-        fts_check(f, sqlite3_prepare_v2(f->db, sql, -1, &s, NULL));
-    return s;
-}
-
 sqlite3_stmt *fts_sql(struct fts *f, const char *sql, size_t n, const int64_t *numbers)
 {
     unsigned at = 0;
@@ -98,7 +84,8 @@ sqlite3_stmt *fts_sql(struct fts *f, const char *sql, size_t n, const int64_t *n
         ENSURE(at + 1 < FTS_STATEMENTS_MAX);
     if (!f->statements[at].sql) {
         f->statements[at].sql = sql;
-        f->statements[at].prepared = fts_prepare(f, "%s", sql);
+        if (!f->error)
+            fts_check(f, sqlite3_prepare_v2(f->db, sql, -1, &f->statements[at].prepared, NULL));
     }
     if (f->error)
         return NULL;
@@ -189,24 +176,13 @@ static int user_version(int version)
     return (int)(fts_mark_of(version) % INT_MAX) + 1;
 }
 
-bool fts_is_old(const struct fts *f)
-{
-    return f->is_old;
-}
-
-void fts_allow_compact(struct fts *f)
-{
-    ENSURE(!f->is_writing);
-    f->is_compact = true;
-}
-
 void fts_write_begin(struct fts *f)
 {
     if (f->is_writing)
         return;
     identity_check(f);
     fts_exec(f, "BEGIN IMMEDIATE");
-    int version = user_version(f->is_compact ? FTS_VERSION_COMPACT : FTS_VERSION);
+    int version = user_version(FTS_FILE_VERSION);
     if (f->found_version != version)
         fts_exec(f, "PRAGMA user_version = %d", version);
     f->found_version = version;
@@ -267,22 +243,19 @@ static void schema_create(struct fts *f, int version)
 
 static void connection_prepare(struct fts *f, enum fts_mode mode)
 {
-    int version = user_version(FTS_VERSION);
+    int version = user_version(FTS_FILE_VERSION);
 
     sqlite3_busy_timeout(f->db, BUSY_MS);
     int64_t found = fts_number(f, fts_sql(f, "PRAGMA user_version", 0, NULL));
-    f->is_old = found != version && found == user_version(FTS_VERSION_OLD);
-    f->is_compact = found != version && found == user_version(FTS_VERSION_COMPACT);
     f->found_version = found ? (int)found : version;
     if (found == 0 && mode == FTS_WRITE)
         schema_create(f, version);
-    else if (found != version && !f->is_old && !f->is_compact)
+    else if (found != version && found != user_version(FTS_VERSION))
         fts_fail(f, found ? ERR_VERSION : ERR_NOTFOUND);
     if (mode == FTS_WRITE) /* a spill would lock readers out before the commit */
         fts_exec(f, "PRAGMA secure_delete = ON; PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY");
     else
         fts_exec(f, "PRAGMA cache_size = 64");
-    postings_tokenizer_register(f);
 }
 
 /* SQLite would create it readable by all. */

@@ -68,27 +68,15 @@ int fts_has(struct fts *f, uint64_t content, enum fts_part part)
     return place_find(f, fts_key(content, part)) ? 1 : f->error;
 }
 
-static int list(struct fts *f, enum fts_part part, uint64_t after, int64_t first_place, uint64_t *contents_r, int max)
+int fts_list(struct fts *f, enum fts_part part, uint64_t after, uint64_t *contents_r, int max)
 {
-    sqlite3_stmt *row =
-        FTS_SQL(f, "SELECT key >> 1 FROM places WHERE key > ? AND key & 1 = ? AND place >= ? ORDER BY key LIMIT ?",
-                fts_key(after, part), part, first_place, max);
+    sqlite3_stmt *row = FTS_SQL(f, "SELECT key >> 1 FROM places WHERE key > ? AND key & 1 = ? ORDER BY key LIMIT ?",
+                                fts_key(after, part), part, max);
     int n = 0;
 
     while (fts_row(f, row))
         contents_r[n++] = (uint64_t)sqlite3_column_int64(row, 0);
     return f->error ? f->error : n;
-}
-
-int fts_list(struct fts *f, enum fts_part part, uint64_t after, uint64_t *contents_r, int max)
-{
-    return list(f, part, after, 0, contents_r, max);
-}
-
-int fts_list_current(struct fts *f, enum fts_part part, uint64_t after, uint64_t *contents_r, int max)
-{
-    int64_t last_old = fts_number(f, FTS_SQL(f, "SELECT max(id) FROM shards WHERE NOT finished & ?", SHARD_HAS_LINKS));
-    return list(f, part, after, part == FTS_MESSAGE ? (last_old + 1) * SHARD_SLOTS : 0, contents_r, max);
 }
 
 int fts_remove(struct fts *f, uint64_t content, enum fts_part part)

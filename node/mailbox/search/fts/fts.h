@@ -25,19 +25,11 @@ enum fts_part { FTS_MESSAGE, FTS_ATTACHED };
 int fts_has(struct fts *f, uint64_t content, enum fts_part part);
 /* Lists up to `max` contents above `after` that have the part, in ascending order. Returns their number, or an error. */
 int fts_list(struct fts *f, enum fts_part part, uint64_t after, uint64_t *contents_r, int max);
-/* The same without the messages that FTS_VERSION_OLD has indexed, and so without their links. */
-int fts_list_current(struct fts *f, enum fts_part part, uint64_t after, uint64_t *contents_r, int max);
-/* Was the file of FTS_VERSION_OLD when it was opened? The first commit changes that. */
-bool fts_is_old(const struct fts *f);
 /* Appends what fts_state_set stored. */
 int fts_state(struct fts *f, struct buf *out);
 
 /* ---- writing ----
  * The first change begins a transaction, which stays in memory: commit after a few megabytes. */
-
-/* Lets the handle write the compact form, which 0.7.0 cannot read. The next transaction marks the file for good. */
-enum { STORE_FORMAT_COMPACT_INDEX = 7 };
-void fts_allow_compact(struct fts *f);
 
 /* document: of protocol/fts/document.h, or ERR_INVALID. It replaces an earlier one. Ascending contents make searches cheaper. */
 int fts_add(struct fts *f, uint64_t content, enum fts_part part, struct slice document);
@@ -50,17 +42,17 @@ int fts_commit(struct fts *f); /* atomic, also in a power failure */
 
 enum fts_work {
     FTS_INVERT, /* inverts and merges what was added: due after each commit, and mostly there is nothing to do */
-    FTS_TIDY, /* also inverts a shard again if it has lost a quarter of its documents, or has the postings of FTS_VERSION_OLD */
+    FTS_TIDY, /* also inverts a shard again if it has lost a quarter of its documents, or has postings that cannot be read */
     FTS_PURGE, /* and every other shard that has words of removed documents */
 };
 /* Does one bounded step and commits. 1: call it again; 0: nothing is left; or an error. Searches are right at any point. */
 int fts_maintain(struct fts *f, enum fts_work work);
 /* Has FTS_PURGE anything to do? 1, 0, or an error. */
 int fts_needs_purge(struct fts *f);
-/* The number of documents in shards that are not compact, or an error. */
-int64_t fts_unconverted(struct fts *f);
-/* Drops the postings of one such shard and commits. FTS_INVERT then rebuilds it in compact form. Needs fts_allow_compact. */
-int fts_convert(struct fts *f);
+/* Does the file have documents of 0.6.0? They lack link targets, so searches ignore them. 1, 0, or an error. */
+int fts_has_outdated(struct fts *f);
+/* Deletes them, and commits after each shard. Call it before any other change of documents. */
+int fts_discard_outdated(struct fts *f);
 
 /* ---- searching ---- */
 
@@ -82,7 +74,6 @@ int fts_search_verify(struct fts_search *s, struct fts *f, uint64_t content);
 /* FTS_ATTACHED without such a document: FTS_NO if the message has no attachments that could have text, else FTS_UNKNOWN. */
 enum fts_verdict fts_search_verdict(const struct fts_search *s, unsigned term, uint64_t content, enum fts_part part);
 bool fts_search_is_deferred(const struct fts_search *s, uint64_t content); /* fts_search_verify can tell more */
-bool fts_search_lacks_links(const struct fts_search *s, uint64_t content); /* its verdicts disregard links */
 /* fts_state at the first step. The search covers all documents of that moment that have not been removed since. */
 struct slice fts_search_state(const struct fts_search *s);
 

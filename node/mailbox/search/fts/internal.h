@@ -15,18 +15,18 @@ enum {
     FTS_CHUNK_BYTES = FTS_PAGE_BYTES - 64, /* a blob that fills a page */
     FTS_CHECKSUM_BYTES = 8,
     FTS_STATEMENTS_MAX = 32,
-    FTS_VERSION_COMPACT = 1000 + FTS_VERSION, /* of a file after fts_allow_compact */
-    FTS_DICTIONARIES_MAX = 4,                 /* that a handle keeps */
-    WORD_MAX = 128,                           /* bytes */
+    FTS_FILE_VERSION = 1000 + FTS_VERSION, /* 0.7.0 wrote FTS_VERSION, and no shard with SHARD_HAS_LISTS */
+    FTS_DICTIONARIES_MAX = 4,              /* that a handle keeps */
+    WORD_MAX = 128,                        /* bytes */
     SHARD_SLOTS = FTS_SLOTS_MAX,
     SHARD_BYTES = 64 << 20, /* of documents, before compression */
 };
 
 enum {
-    SHARD_FINISHED = 1,   /* full, inverted and merged */
-    SHARD_HAS_LINKS = 2,  /* its documents are not of FTS_VERSION_OLD, whose shards precede all others */
-    SHARD_HAS_GRAMS = 4,  /* nor are its postings, which then lack grams and pairs */
-    SHARD_IS_COMPACT = 8, /* its postings are those of lists.c, and not an FTS5 table */
+    SHARD_FINISHED = 1,  /* full, inverted and merged */
+    SHARD_HAS_LINKS = 2, /* without it, the shard is discarded */
+    SHARD_HAS_GRAMS = 4, /* set with the next flag, and read only by 0.8.0 */
+    SHARD_HAS_LISTS = 8, /* without it, the postings are an FTS5 table, and are built again */
     SHARD_HAS_DICTIONARY = 16,
 };
 
@@ -34,7 +34,7 @@ enum {
 struct shard {
     int64_t id;
     uint32_t count;    /* slots that have been used */
-    uint32_t inverted; /* slots below this have postings; with 0, there is no FTS5 table either */
+    uint32_t inverted; /* slots below this have postings */
     uint32_t sliced;   /* slots below this are in the noise matrix */
     uint32_t removed;  /* documents since the last purge */
     uint32_t bytes;
@@ -62,7 +62,12 @@ static inline uint64_t shard_entry(const struct shard *s, uint32_t slot)
 
 static inline bool shard_is_full(const struct shard *s)
 {
-    return s->count == SHARD_SLOTS || s->bytes >= SHARD_BYTES || !(s->flags & SHARD_HAS_LINKS);
+    return s->count == SHARD_SLOTS || s->bytes >= SHARD_BYTES;
+}
+
+static inline bool shard_has_fts5_table(const struct shard *s)
+{
+    return s->inverted > 0 && !(s->flags & SHARD_HAS_LISTS);
 }
 
 /* A shard's rows in the table `blobs`; entries and vocabularies are compressed. Row 0 is the caller's state, and row -id
@@ -115,8 +120,7 @@ struct block {
 struct fts {
     sqlite3 *db;
     int error;
-    bool is_writing, is_old;
-    bool is_compact;
+    bool is_writing;
     bool inverts_early; /* for tests: the first batch is as small as the others */
     int found_version;  /* the file's user_version */
     struct {
@@ -131,7 +135,6 @@ struct fts {
     } dictionaries[FTS_DICTIONARIES_MAX]; /* by shard id */
     ZSTD_CCtx *compressor;
     ZSTD_DCtx *decompressor;
-    struct inversion *inversion; /* for the tokenizer */
 };
 
 /* vfs.c */
@@ -141,8 +144,6 @@ const char *fts_vfs(void); /* registers it, and returns its name */
 void fts_fail(struct fts *f, int error);
 bool fts_check(struct fts *f, int sqlite_code); /* whether there has been no error */
 void fts_exec(struct fts *f, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* The caller finalizes it. NULL after an error. */
-sqlite3_stmt *fts_prepare(struct fts *f, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The cached statement for a string literal, with its first parameters bound. NULL after an error. */
 sqlite3_stmt *fts_sql(struct fts *f, const char *sql, size_t n, const int64_t *numbers);
 #define FTS_SQL(f, sql, ...)                                                                                           \
@@ -195,14 +196,11 @@ void blocks_recompress(struct fts *f, struct shard *s);
 #define MARK_DIGITS "#"   /* before a gram of a number that is written in groups */
 #define MARK_CODE "%" /* before a gram of a word with digits that is not listed; the last grams of a word are shorter */
 enum { DIGITS_GRAM = 4, CODE_GRAM = 3 };
-#define POSTINGS "postings%lld"
 static inline uint8_t field_letter(unsigned field)
 {
     return (uint8_t)('A' + field);
 }
-void postings_tokenizer_register(struct fts *f);
-void postings_extend(struct fts *f, struct shard *s);      /* inverts some more documents */
-bool postings_merge(struct fts *f, const struct shard *s); /* false: nothing was left to merge */
+void postings_extend(struct fts *f, struct shard *s); /* inverts some more documents */
 void postings_drop(struct fts *f, struct shard *s);
 
 /* lists.c */

@@ -1,7 +1,7 @@
 /* The pairs and triples of adjacent words (fts_pair) in a shard, so that a phrase of common words is not sought in all the text. Each
  * group of 32 slots has a Bloom filter. The 16 filters of a unit are stored by bit, and the bits of a pair lie in one page.
  *
- * With SHARD_IS_COMPACT, a sparse unit is smaller: a complete one is folded into the first half of its chunks, and the chunks of an
+ * A sparse unit is smaller: a complete one is folded into the first half of its chunks, and the chunks of an
  * incomplete one are compressed. */
 #include "node/mailbox/search/fts/internal.h"
 
@@ -53,18 +53,18 @@ static void unit_fold(struct buf *unit)
 void pairs_save(struct fts *f, const struct shard *s, struct pairs *p)
 {
     size_t unit = p->slot / UNIT_SLOTS;
-    bool is_complete = s->inverted / UNIT_SLOTS > unit, is_compact = s->flags & SHARD_IS_COMPACT;
+    bool is_complete = s->inverted / UNIT_SLOTS > unit;
     struct buf compressed = {0};
 
     if (buf_len(&p->unit) == 0)
         return;
-    if (is_compact && is_complete)
+    if (is_complete)
         unit_fold(&p->unit);
     fts_blobs_delete(f, chunk_blob(s, unit, 0), chunk_blob(s, unit + 1, 0));
     for (size_t i = 0; i < buf_len(&p->unit) / FTS_CHUNK_BYTES; i++) {
         struct slice chunk = slice_make(p->unit.base + i * FTS_CHUNK_BYTES, FTS_CHUNK_BYTES);
         buf_truncate(&compressed, 0);
-        if (is_compact && !is_complete)
+        if (!is_complete)
             fts_compress(f, chunk, &compressed);
         bool shares_page = buf_len(&compressed) > 0 && buf_len(&compressed) < FTS_CHUNK_BYTES / 2;
         fts_blob_put(f, chunk_blob(s, unit, i), shares_page ? buf_slice(&compressed) : chunk);
@@ -107,7 +107,7 @@ static unsigned groups_with(struct fts *f, const struct shard *s, size_t unit, u
 
     buf_truncate(chunk, 0);
     chunk_get(f, chunk_blob(s, unit, pair % UNIT_CHUNKS), chunk);
-    if (buf_len(chunk) == 0 && s->flags & SHARD_IS_COMPACT)
+    if (buf_len(chunk) == 0)
         chunk_get(f, chunk_blob(s, unit, pair % (UNIT_CHUNKS / 2)), chunk);
     for (unsigned i = 0; i < PAIR_BITS && buf_len(chunk) == FTS_CHUNK_BYTES; i++)
         groups &= chunk->base[row_of(pair, i)] | (unsigned)chunk->base[row_of(pair, i) + 1] << 8;

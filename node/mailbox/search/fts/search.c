@@ -28,7 +28,6 @@ struct fts_search {
     struct buf verdicts; /* a byte for each term of each slot */
     struct buf starts;   /* size_t: the first result in each range of entries, and then their number */
     unsigned range_bits;
-    size_t old_end; /* the verdicts before it are of shards without SHARD_HAS_LINKS */
     bool defers;
     enum { NEXT_SHARD, NEXT_TERM, SCAN, DONE } phase;
 
@@ -129,7 +128,9 @@ static void shard_next(struct fts_search *s, struct fts *f)
 {
     if (s->shard.id == 0)
         fts_state(f, &s->state);
-    if (!shard_load(f, fts_number(f, FTS_SQL(f, "SELECT min(id) FROM shards WHERE id > ?", s->shard.id)), &s->shard)) {
+    sqlite3_stmt *next =
+        FTS_SQL(f, "SELECT min(id) FROM shards WHERE id > ? AND finished & ?", s->shard.id, SHARD_HAS_LINKS);
+    if (!shard_load(f, fts_number(f, next), &s->shard)) {
         s->phase = DONE;
         return;
     }
@@ -140,7 +141,6 @@ static void shard_next(struct fts_search *s, struct fts *f)
     buf_commit(&s->verdicts, bytes);
     buf_append(&s->shards, &(struct searched_shard){s->shard.id, s->verdicts_at, s->count},
                sizeof(struct searched_shard));
-    s->old_end = s->shard.flags & SHARD_HAS_LINKS ? s->old_end : buf_len(&s->verdicts);
     struct result *results = (struct result *)buf_reserve(&s->results, s->count * sizeof *results);
     for (uint32_t slot = 0; slot < s->count; slot++) {
         results[n] = (struct result){shard_entry(&s->shard, slot), s->verdicts_at + (size_t)slot * s->n};
@@ -271,12 +271,6 @@ enum fts_verdict fts_search_verdict(const struct fts_search *s, unsigned term, u
         return otherwise;
     uint8_t v = s->verdicts.base[result_at(s, i)->verdicts_at + term];
     return v >= DEFERRED ? FTS_UNKNOWN : part == FTS_ATTACHED && v == FTS_READ_HEADER ? FTS_NO : (enum fts_verdict)v;
-}
-
-bool fts_search_lacks_links(const struct fts_search *s, uint64_t content)
-{
-    size_t i = s->old_end ? result_find(s, fts_key(content, FTS_MESSAGE)) : result_count(s);
-    return key_at(s, i) == fts_key(content, FTS_MESSAGE) && result_at(s, i)->verdicts_at < s->old_end;
 }
 
 /* ---- deferred scans ---- */

@@ -2,13 +2,14 @@
 
 #include "base/clock.h"
 #include "base/file.h"
-#include "node/mailbox/search/texts/old_index.h"
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <gnu/libc-version.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utf8proc.h>
 
 enum { HEAD = 20, AT_SUM = 8, AT_BITS = 16, PATH_ROOM = 4200, PROGRAM_MAX = 1 << 20, HEX = 2 * BODY_HASH_SIZE };
 
@@ -17,6 +18,14 @@ struct attached {
     char folder[PATH_ROOM - 100];
 };
 
+/* Identifies the libraries that decode text. Another value would discard all stored text. */
+static uint64_t libraries_mark(void)
+{
+    char text[128];
+    (void)snprintf(text, sizeof text, "merlion texts 4 %s %s", utf8proc_version(), gnu_get_libc_version());
+    return checksum64(slice_str(text));
+}
+
 /* What the program is, not when it was installed: a script may be another one tomorrow. */
 static uint64_t program_mark(const char *program)
 {
@@ -24,7 +33,7 @@ static uint64_t program_mark(const char *program)
     ssize_t n = file_read_start(AT_FDCWD, program, buf_reserve(&b, PROGRAM_MAX), PROGRAM_MAX);
     buf_commit(&b, n > 0 ? (size_t)n : 0);
     buf_append_str(&b, program);
-    buf_put_u64(&b, old_index_mark());
+    buf_put_u64(&b, libraries_mark());
     uint64_t mark = checksum64(buf_slice(&b));
     buf_close(&b);
     return mark;

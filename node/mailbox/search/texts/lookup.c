@@ -49,11 +49,6 @@ static bool is_deferred(const struct text_lookup *l, uint64_t content)
     return fts_search_is_deferred(account_search_result(search_of(l)), content);
 }
 
-static bool lacks_links(const struct text_lookup *l, uint64_t content)
-{
-    return fts_search_lacks_links(account_search_result(search_of(l)), content);
-}
-
 static void enter(struct text_lookup *l, uint64_t mailbox, uint32_t uidvalidity)
 {
     account_search_enter(search_of(l), mailbox, uidvalidity);
@@ -66,8 +61,8 @@ static bool next(struct text_lookup *l, uint32_t *uid_r, uint64_t *content_r)
 
 struct text_lookup *text_lookup_new(struct services *s, uint64_t account, const struct fts_term *terms, unsigned n)
 {
-    static const struct text_lookup_ops ops = {lookup_close, step,        bytes,   defer, verify,
-                                               is_deferred,  lacks_links, verdict, enter, next};
+    static const struct text_lookup_ops ops = {lookup_close, step,    bytes, defer, verify,
+                                               is_deferred,  verdict, enter, next};
     struct lookup *l = mem_alloc(sizeof *l);
     *l = (struct lookup){{&ops}, account_search_new(s, account, terms, n)};
     return &l->base;

@@ -1,10 +1,11 @@
 #include "node/mailbox/search/texts/texts.h"
 
 #include "base/clock.h"
+#include "base/mem.h"
 #include "base/number_map.h"
 #include "base/probe_account.h"
+#include "base/task.h"
 #include "base/tree.h"
-#include "node/mailbox/search/texts/old_index.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -43,7 +44,6 @@ struct texts *texts_open(const char *data)
     pthread_rwlockattr_t kind;
     (void)snprintf(f->data, sizeof f->data, "%s", data);
     f->texts.data = f->data;
-    f->texts.old = old_index_open(data);
     pthread_rwlockattr_init(&kind);
     pthread_rwlockattr_setkind_np(&kind, PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
     pthread_rwlock_init(&f->names, &kind);
@@ -58,7 +58,6 @@ void texts_close(struct texts **t)
         return;
     struct files *f = files_of(*t);
     *t = NULL;
-    old_index_close(&f->texts.old);
     pthread_rwlock_destroy(&f->names);
     pthread_mutex_destroy(&f->lock);
     number_map_close(&f->has_event);
@@ -114,17 +113,17 @@ static void mailbox_file_remove(void *arg, uint64_t mailbox)
     (void)unlink(path);
 }
 
-void texts_remove_mailbox_files(const char *data)
+void texts_remove_ngrams(const char *data)
 {
     char path[PATH_MAX];
     ids_each(path_join(data, "texts", path), mailbox_file_remove, path);
+    (void)tree_remove(path_join(data, "cold-index/search", path));
 }
 
 void texts_remove(const char *data)
 {
     char path[PATH_MAX];
-    texts_remove_mailbox_files(data);
-    (void)tree_remove(path_join(data, OLD_INDEX_DIRECTORY, path));
+    texts_remove_ngrams(data);
     (void)tree_remove(path_join(data, "texts/accounts", path));
     (void)rmdir(path_join(data, "texts", path));
 }

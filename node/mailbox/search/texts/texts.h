@@ -10,7 +10,6 @@
 
 struct texts {
     const char *data;
-    struct old_index *old;
     _Atomic uint64_t searched; /* a large account that was searched while its index was incomplete */
     _Atomic uint64_t indexed;  /* up to this content id, the indexer needs no local body any more */
     _Atomic uint64_t awaited;  /* the highest content id that the garbage collector has wanted to drop */
@@ -19,8 +18,8 @@ struct texts *texts_open(const char *data);
 void texts_close(struct texts **t); /* NULL is fine */
 /* Deletes the indexes of all releases, without opening them. */
 void texts_remove(const char *data);
-/* Deletes the files that releases up to 0.5.0 had for each mailbox. */
-void texts_remove_mailbox_files(const char *data);
+/* Deletes the n-gram indexes of releases up to 0.5.0, which may have words of deleted mail. */
+void texts_remove_ngrams(const char *data);
 
 enum { TEXTS_INCOMING = 0 }; /* in place of an account: the file that is being copied from another node */
 void texts_path(const struct texts *t, uint64_t account, char path_r[PATH_MAX]);
