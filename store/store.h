@@ -342,7 +342,6 @@ struct store_domain {
 void store_domain_each(struct store_view *v, struct slice after, bool (*each)(void *arg, const struct store_domain *d),
                        void *arg);
 int store_domain_find(struct store_view *v, struct slice name, struct store_domain *d_r); /* exact canonical name */
-bool store_domain_is_ours(struct store_view *v, struct slice name);
 /* The one form in which the state has an address or a domain, in the arena; false: it is none. Pure. */
 bool store_address_form(struct arena *a, struct slice in, struct slice *out_r);
 bool store_domain_form(struct arena *a, struct slice in, struct slice *out_r);

@@ -7,7 +7,6 @@
 #include "node/identity/sharing/room.h"
 #include "store/dav.h"
 #include "store/hidden.h"
-#include "store/removal.h"
 #include "store/safe_defaults.h"
 #include "store/submission.h"
 

@@ -8,7 +8,6 @@
 #include "node/core/cluster/sealed.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/settings/route_password.h"
-#include "store/conditions.h"
 
 enum shape {
     WORDS,

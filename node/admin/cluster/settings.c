@@ -33,7 +33,6 @@
 #include "node/core/cluster/sealed.h"
 #include "node/core/settings/route_password.h"
 #include "node/core/cluster/zones.h"
-#include "node/core/trace/audit_event.h"
 #include "node/core/trace/files.h"
 #include "protocol/backend.h"
 #include "protocol/mime/idn.h"
@@ -43,7 +42,6 @@
 #include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/removal.h"
-#include "store/subaddress.h"
 
 #include <ctype.h>
 

@@ -11,7 +11,6 @@
 #include "node/operations/drill/record.h"
 #include "node/operations/readiness/drift.h"
 #include "node/operations/readiness/readiness.h"
-#include "store/conditions.h"
 
 enum { POLL_MS = 250, DRAIN_MS = 20000, SETTLE_MS = 10000, EXPECT_MINUTES = 30, MINUTES_MAX = 10080 };
 

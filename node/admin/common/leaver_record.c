@@ -15,7 +15,6 @@
 #include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/global_id.h"
-#include "store/removal.h"
 #include "store/removed_users.h"
 #include "store/subaddress.h"
 

@@ -2,7 +2,6 @@
 #include "node/admin/common/rename.h"
 
 #include "node/identity/references/referrers.h"
-#include "node/admin/common/text_check.h"
 #include "node/identity/directory/sync/attributes.h"
 #include "store/domains.h"
 

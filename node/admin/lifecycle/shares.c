@@ -4,7 +4,6 @@
 #include "node/admin/lifecycle/secured_items.h"
 #include "store/account_identity.h"
 #include "store/address.h"
-#include "store/hidden.h"
 
 enum { NAME_BYTES_MAX = 8 * 1024 }; /* of the mailboxes that are remembered for one colleague */
 

@@ -7,10 +7,8 @@
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
 #include "node/admin/common/commands.h"
-#include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
 #include "node/admin/steps.h"
-#include "store/removal.h"
 
 enum { NOTES_MAX = 20 };
 

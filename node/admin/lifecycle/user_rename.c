@@ -24,7 +24,6 @@
 #include "store/address_places.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
-#include "store/removal.h"
 #include "store/subaddress.h"
 
 enum { CONFLICTS_MAX = 5 };

@@ -3,7 +3,6 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/roles/roles.h"
-#include "node/identity/auth/admission.h"
 #include "node/identity/auth/app_password.h"
 #include "protocol/mime/keys.h"
 #include "store/domains.h"

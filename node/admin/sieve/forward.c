@@ -13,7 +13,6 @@
 #include "protocol/admin/invisible.h"
 #include "protocol/sieve/compose_address.h"
 #include "protocol/sieve/sieve.h"
-#include "store/conditions.h"
 
 /* The target becomes the argument of a `redirect`, so the compiler must accept it as well as the store. */
 static int target_check(struct arena *a, const char *user, const char *target, struct err_detail *e)

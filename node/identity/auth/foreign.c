@@ -4,7 +4,6 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "node/identity/auth/schemes.h"
-#include "store/store.h"
 
 enum {
     NAME_MAX_LENGTH = 30,
