@@ -11,33 +11,15 @@ import re
 import resource
 import shutil
 import signal
-import socket
 import subprocess
 
-from support.cluster import Cluster, check, devcluster, free_base, wait_for
+from support.cluster import check, wait_for
 from support.mail import Smtp
-from support.sink import Sink, certificate
 from support.smtp import send
-from support.unnumbered import GUARD, HOST, LOCKED, RELAY_LOGIN, RELAY_PORT, ROUTE, USERS, login, look, ok, peer
+from support.three_nodes import LOCKED, ROUTE, USERS, addresses_take, compare, login, machines, ok, peer, smarthost
+from support.upgrading import unpacked
 
-FIXTURE = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "releases", "unnumbered", "a41459b.tar.xz")
 NOBODY = 65534
-
-
-def contains(now, was):
-    """Objects may have more fields now."""
-    if isinstance(was, dict):
-        return all(key in now and contains(now[key], value) for key, value in was.items())
-    if isinstance(was, list):
-        return len(now) == len(was) and all(map(contains, now, was))
-    return now == was
-
-
-def compare(node, was):
-    now = look(node)
-    differing = [f"{key}: was {was.get(key)}, is {now.get(key)}" for key in sorted(was.keys() | now.keys())
-                 if key not in now or key not in was or not contains(now[key], was[key])]
-    check(not differing, f"{node.name} differs in {len(differing)} values:\n    " + "\n    ".join(differing[:10]))
 
 
 def fingerprint(directory):
@@ -48,22 +30,6 @@ def fingerprint(directory):
             with open(path, "rb") as f:
                 files[path].append(hashlib.file_digest(f, "sha256").digest())
     return files
-
-
-def machines(t, name, ca_file):
-    """Three configured nodes without data."""
-    directory = t.folder(name)
-    c = Cluster.__new__(Cluster)
-    c.dir, c.build, c.users, c.env = directory, t.build, [], dict(os.environ)
-    made = devcluster.Cluster(directory)
-    settings = [f"queue.ca_file={ca_file}", "queue.resolvers=127.0.0.1:9"]
-    with open(made.state, "w") as f:
-        json.dump({"nodes": 0, "base_port": free_base(100), "build": t.build, "set": settings}, f)
-    made.load().make_tls()
-    c.machines_add(3)
-    t.cleanups.append(lambda: Cluster.end(directory))
-    t.clusters.append(c)
-    return c
 
 
 def maild(node, *words, **options):
@@ -245,20 +211,8 @@ def one_node(t, cluster, old, was):
     t.say("with --lead one node is the cluster, and two empty nodes join it")
 
 
-def addresses_take(t):
-    guard = socket.socket()
-    t.cleanups.append(guard.close)
-
-    def bound():
-        with contextlib.suppress(OSError):
-            guard.bind((HOST, GUARD))
-            return True
-    wait_for(bound, 600, f"another run uses {HOST}")
-
-
 def run(t):
-    folder = t.folder("old")
-    subprocess.run(["tar", "-C", folder, "--no-same-owner", "-xJf", FIXTURE], check=True)
+    folder = unpacked(t, "three-nodes/a41459b", "old")
     old = {name: os.path.join(folder, name) for name in ("node1", "node2", "node3")}
     untouched = fingerprint(folder)
     with open(os.path.join(folder, "was.json")) as f:
@@ -266,12 +220,10 @@ def run(t):
     twin = 'ann@example.org "Twins" {} EMAILID'  # byte-identical messages share one now
     was[twin.format(2)] = re.sub(r"\(E\w+\)", re.search(r"\(E\w+\)", was[twin.format(1)])[0], was[twin.format(2)])
     addresses_take(t)
-    cert = certificate(t.folder("relay"), "relay.example")
-    sink = Sink("relay.example", RELAY_PORT, cert=cert, login=RELAY_LOGIN, address=HOST)
-    t.cleanups.append(sink.end)
-    cluster = machines(t, "cluster1", cert[0])
+    sink, ca_file = smarthost(t)
+    cluster = machines(t, "cluster1", ca_file)
     refusals(t, cluster.nodes[1], old)
     owner_is_kept(t, cluster.nodes[0], old["node1"])
     every_node(t, cluster, old, was, sink)
-    one_node(t, machines(t, "cluster2", cert[0]), old, was)
+    one_node(t, machines(t, "cluster2", ca_file), old, was)
     check(fingerprint(folder) == untouched, "the old directories have changed")

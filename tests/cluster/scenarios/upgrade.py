@@ -1,28 +1,32 @@
-"""Nodes go over to a new version one by one, and back, under load; the new format waits for `mailctl upgrade finalize`."""
+"""Each release's data directory and backup open whole. From the previous release, nodes upgrade and roll back one by one, under load.
+
+The scenario "upgrade-stopped" upgrades three nodes of an older release."""
 import base64
+import contextlib
+import copy
 import glob
 import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import time
+import types
 import urllib.request
 
 from support import contents
-from support.builds import Build
+from support.builds import PREVIOUS, Build
 from support.cluster import PASSWORD, Failure, check, wait_for
 from support.health import holds_for, problems, require_two_zones
-from support.jmap import SESSION, Jmap
 from support.ledger import Ledger
 from support.load import Load, excused
-from support.mail import Imap, Smtp, Uncertain
-from support.restore import backup, verify
-from support.sink import Sink
+from support.mail import Imap
+from support.mailctl import ask
+from support.restore import backup, destroy, restore, verify
 from support.state_corruption import no_disk_is_blamed
 from support.terminal import at_terminal
-
-HERE = os.path.dirname(os.path.abspath(__file__))
+from support.upgrading import RELEASES, finalize, in_format_of, install, previous_build, unpacked
 
 
 def upgrade(node):
@@ -93,20 +97,9 @@ def has(now, was):
     return now == was
 
 
-def deprecated_metrics_agree(node):
-    with urllib.request.urlopen(f"http://127.0.0.1:{node.port['http']}/metrics", timeout=60) as response:
-        m = {name: float(value) for name, value in re.findall(r"(?m)^merlion_(\w+) (\S+)$", response.read().decode())}
-    file_size = os.path.getsize(os.path.join(node.data, "state", "data.mdb"))
-    check(0 < m["store_map_used_bytes"] == m["state_bytes"] <= file_size < m["store_map_size_bytes"], f"map metrics: {m}")
-    check(m["raft_oldest_write_ms"] == round(1000 * m["raft_oldest_write_seconds"]), f"oldest write: {m}")
-
-
-def attachments_follow_format(node, neighbor, sent):
-    """Base64 is stored as binary only from format 3 on, and what was stored before stays readable."""
-    user, packed = "attachments@" + neighbor.split("@")[1], upgrade(node)["format"] >= 3
-    if not sent:
-        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
-    client = Imap(node, user, PASSWORD)
+def attachments_append(node, user, form):
+    """Base64 is stored as text before format 3, and as binary from then on. Returns the messages."""
+    client, sent = Imap(node, user, PASSWORD), []
     for size in 1500, 200_000, 4 << 20:  # inline, as one record, through a spool file
         data = os.urandom(size)
         sent.append(b"Subject: attachment\r\n\r\n" + base64.encodebytes(data).replace(b"\n", b"\r\n"))
@@ -117,52 +110,13 @@ def attachments_follow_format(node, neighbor, sent):
             lines = [data[at:at + 57] for at in range(57, 1425, 57)]
             return {form for form, code in (("binary", bytes), ("text", base64.b64encode)) if any(code(line) in stored for line in lines)}
         found = wait_for(forms, 30, "the attachment is in no segment")
-        check(found == {"binary" if packed else "text"}, f"{size} bytes are stored as {found} in format {upgrade(node)['format']}")
-    check([body for _, body in client.fetch_all("INBOX")[1]] == sent, "attachments have changed")
+        check(found == {form}, f"{size} bytes are stored as {found}, not as {form}")
     client.close()
-
-
-def zone_rule_refused(node):
-    """Releases before format 4 would acknowledge writes in one zone."""
-    for name, value in ("acknowledge.zones", "2"), ("acknowledge.degrade_after_s", "60"):
-        r = node.ctl("settings", "set", name, value, ok=False)
-        check(r.returncode and "requires a finalized upgrade" in r.stderr, f"{name} before format 4: {r.stdout}{r.stderr}")
-
-
-def directory_options_refused(node, domain):
-    """Releases before format 4 would find the configuration invalid."""
-    r = node.ctl("directory", "set", domain, "--preset", "ad", "--server", "ldaps://127.0.0.1:1", "--base", "dc=x", "--sync-interval", "0",
-                 "--map", "enabled=active", ok=False)
-    check(r.returncode and "requires a finalized upgrade" in r.stderr, f"--map enabled before format 4: {r.stdout}{r.stderr}")
-    config = {"preset": "ad", "servers": ["ldaps://127.0.0.1:1"], "base": "dc=x", "sync_interval": 0, "map": {"enabled": "active"}}
-    r = node.ctl("apply", "-", "--yes", text=json.dumps({"domain": domain, "directory": config}) + "\n", ok=False)
-    check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply before format 4: {r.stdout}{r.stderr}")
-
-
-def jmap_refused(node, user):
-    """Releases before format 4 have no index, and know neither the switch nor the scope."""
-    response = Jmap(node, user).http("GET", SESSION)
-    check(response.status == 503 and b"finalized" in response.body, f"JMAP before format 4: {response.status} {response.body}")
-    for words in (("protocols", user, "--jmap", "off"), ("protocols", user, "--webmail", "off"),
-                  ("networks", user, "--all", "::1"), ("app-password", "add", user, "phone", "--networks", "::1"),
-                  ("app-password", "add", user, "phone", "--protocols", "jmap")):
-        r = node.ctl("user", *words, ok=False)
-        check(r.returncode and "upgrade finalize" in r.stderr, f"{words} before format 4: {r.stdout}{r.stderr}")
-    for name in "jmap", "webmail":
-        r = node.ctl("apply", "-", "--yes", text=json.dumps({"user": user, "protocols": {name: "off"}}) + "\n", ok=False)
-        check(r.returncode and "needs format 4" in r.stdout + r.stderr, f"apply before format 4: {r.stdout}{r.stderr}")
-
-
-def audit_is_local(node, name):
-    """Before format 4, a change is audited on its node only."""
-    node.ctl("domain", "add", name)
-    check(f"domain add {name}" in node.ctl("audit", name).stdout, f"no audit record of {name}")
-    r = node.ctl("audit", "verify", ok=False)
-    check(r.returncode and "requires a finalized upgrade" in r.stderr, f"audit verify before format 4: {r.stdout}{r.stderr}")
+    return sent
 
 
 def audit_is_replicated(node, *names):
-    """After it, the chain has the earlier records, once each."""
+    """The chain has each record once."""
     def counts():
         chain = [json.loads(line)["command"] for line in node.ctl("audit", "dump").stdout.splitlines()]
         return [chain.count(f"domain add {name}") for name in names]
@@ -171,7 +125,7 @@ def audit_is_replicated(node, *names):
 
 
 def gains_second_zone(cluster, user):
-    """A stopped node of an earlier release, after upgrade finalize."""
+    """A stopped node that began with an earlier release."""
     cluster.machines_add(1)
     first, second = cluster.nodes
     for node, zone in (first, "a"), (second, "b"):
@@ -187,96 +141,79 @@ def gains_second_zone(cluster, user):
         node.stop()
 
 
-def quarantine_deferred(t, node, user):
-    """Format 3 detects a loop, but has no quarantine for the copy that must not be forwarded."""
-    far, alias = Sink("far.example", keep=True), "looping@" + user.split("@")[1]
-    t.cleanups.append(far.end)
-    routes = json.loads(node.ctl("settings", "get", "queue.routes", "--json").stdout)["value"]
-    node.ctl("settings", "set", "queue.routes", f"{routes}\nloop.example host=127.0.0.1:{far.port} tls=none".strip())
-    node.ctl("alias", "add", alias, "pat@loop.example")
-    s = Smtp(node)
-    s.send("sam@far.example", [alias], b"Subject: loop\r\n\r\ntext\r\n")
-    wait_for(lambda: far.arrivals, 30, "the alias does not forward")
-    reply = "250"
-    try:
-        s.send("sam@far.example", [alias, user], far.arrivals[0].data)
-    except Uncertain as e:
-        reply = str(e)
-    s.quit()
-    check("451 4.7.1" in reply, f"looping mail before format 4: {reply}")
-    node.ctl("alias", "remove", alias, "--yes")
-
-
 def asks_before_locking(node, user):
     """The default is the same in a cluster of any age."""
     status, shown = at_terminal(node, "no", "user", "lock", user)
     check(status == 5 and "Continue?" in shown, f"user lock: {status}: {shown}")
 
 
-def backups_follow_format(node, folder):
-    """Until the upgrade is finalized, earlier releases can read new restore points."""
+def backup_continues(node, folder):
     for _ in range(2):
         with open(os.path.join(folder, "points", backup(node, folder)["point"], "manifest")) as f:
             heading = f.readline().strip()
-        check(heading == f"merlion backup {1 if upgrade(node)['format'] < 5 else 4}", f"{heading}: {upgrade(node)}")
+        check(heading == "merlion backup 4", f"a new restore point begins with {heading}")
     check(verify(node, folder)["damaged"] == 0, "a backup of an earlier release cannot be continued")
+
+
+def same_contents(node, was, where, renewed=False):
+    contents.same_mail(was["mail"], json.loads(json.dumps(contents.everything(node, was["users"]))), where, renewed)
+    for then, today in zip(was["settings"], contents.settings(node)):
+        check(has(json.loads(today), json.loads(then)), f"{where} had {then} and has {today}")
+
+
+def backup_restores(cluster, folder, was, version):
+    node = cluster.nodes[0]
+    destroy(node)
+    restore(cluster, node, folder)
+    node.start()
+    wait_for(node.ready, 60, f"the restored backup of {version} does not serve")
+    formats = upgrade(node)
+    check(formats["format"] == formats["newest"], f"the restored backup of {version} has {formats}")
+    same_contents(node, was, f"the restored backup of {version}", renewed=True)
+    cluster.verify()
 
 
 def releases_live_on(t):
     """What nodes of earlier releases left behind: this build has the same users, mail, UIDs, flags and secrets, and reads their backups."""
-    archives = sorted(glob.glob(os.path.join(os.path.dirname(HERE), "releases", "*.tar.xz")))
-    check(archives, "tests/cluster/releases has no archive")
-    for archive in archives:
-        version = os.path.basename(archive)[:-len(".tar.xz")]
-        folder = t.folder(version)
-        subprocess.run(["tar", "-C", folder, "-xJf", archive], check=True)
-        with open(os.path.join(folder, "was.json")) as f:
-            was = json.load(f)
+    versions = sorted(path.name.removesuffix(".tar.xz") for path in pathlib.Path(RELEASES).glob("*.tar.xz"))
+    check(PREVIOUS in versions, f"tests/cluster/releases has only {versions}")
+    for version in versions:
+        folder = unpacked(t, version)
+        was, old_backup = json.loads(pathlib.Path(folder, "was.json").read_text()), os.path.join(folder, "backup")
         cluster = t.woken(folder)
-        cluster.wait_well()
-        node, users = cluster.nodes[0], was["users"]
-        now = json.loads(json.dumps(contents.everything(node, users)))
-        contents.same_mail(was["mail"], now, f"a node of {version}")
-        for then, today in zip(was["settings"], contents.settings(node)):
-            check(has(json.loads(today), json.loads(then)), f"a node of {version} had {then} and has {today}")
-        if upgrade(node)["format"] < 3:
-            r = node.ctl("settings", "set", "queue.routes", "held.example hold=yes; * family=ipv4", ok=False)
-            check(r.returncode and "requires a finalized upgrade" in r.stderr, f"family= while {version} may return: {r.stdout}{r.stderr}")
-        if upgrade(node)["format"] < 7:
-            r = node.ctl("settings", "set", "queue.routes", '* host=relay.example user=u password="two words"', ok=False)
-            check(r.returncode and "requires a finalized upgrade" in r.stderr, f"a quoted password while {version} may return: {r.stderr}")
-        if upgrade(node)["format"] < 4:
-            zone_rule_refused(node)
-            audit_is_local(node, "audited.example")
-            directory_options_refused(node, users[0].split("@")[1])
-        if upgrade(node)["format"] < 5:
-            check("upgrade finalize" in node.ctl("pair", "invite", "other", ok=False).stderr, "pairing is possible before format 5")
-        if upgrade(node)["format"] == 3:
-            jmap_refused(node, users[0])
-            quarantine_deferred(t, node, users[0])
-        deprecated_metrics_agree(node)
-        subprocess.run(["cp", "-a", "backup", "continued"], cwd=folder, check=True)
-        backups_follow_format(node, os.path.join(folder, "continued"))
-        before, attachments = upgrade(node), []
-        attachments_follow_format(node, users[0], attachments)
-        asks_before_locking(node, users[0])
-        node.ctl("upgrade", "finalize", "--yes")
-        asks_before_locking(node, users[0])
-        attachments_follow_format(node, users[0], attachments)
-        if before["format"] < 4:
-            audit_is_replicated(node, "audited.example")
-        if before["format"] < before["newest"]:
-            check(f'"raising the command format" from={before["format"]} to={before["newest"]}' in node.log_text(), node.log_tail())
-        contents.same_mail(was["mail"], json.loads(json.dumps(contents.everything(node, users))), f"a finalized node of {version}")  # with EMAILIDs
-        said = verify(node, os.path.join(folder, "backup"))
+        node, user = cluster.nodes[0], was["users"][0]
+        wait_for(node.ready, 60, f"a node of {version} does not serve")
+        formats = upgrade(node)
+        check(formats["newest"] - formats["format"] == (version == PREVIOUS), f"a node of {version} serves with {formats}")
+        same_contents(node, was, f"a node of {version}")
+        asks_before_locking(node, user)
+        if version == PREVIOUS:
+            finalize(cluster)
+            same_contents(node, was, f"a finalized node of {version}")
+        said = verify(node, old_backup)
         check(said["damaged"] == 0 and said["lost"] == 0, f"a backup of {version}: {said}")
-        node.ctl("backup", "restore", os.path.join(folder, "backup"), "--user", users[0], "--to", "Restored")
-        backups_follow_format(node, os.path.join(folder, "continued"))
+        node.ctl("backup", "restore", old_backup, "--user", user, "--to", "Restored")
+        backup_continues(node, shutil.copytree(old_backup, os.path.join(folder, "continued")))
         no_disk_is_blamed(node, f"an upgrade from {version}")
+        backup_restores(cluster, old_backup, was, version)
         node.stop()
-        if before["format"] == 3:
-            gains_second_zone(cluster, users[0])
         t.say(f"a node of {version} lives on: {sum(len(box[1]) for boxes in was['mail'].values() for box in boxes.values())} messages, and its backup")
+
+
+def stored_in_format_2(t):
+    """Its attachments are text, and its audit records are only on the node."""
+    user = "attachments@audited.example"
+    with in_format_of(t, "0.3.0") as node:
+        node.ctl("domain", "add", "audited.example")
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+        sent = attachments_append(node, user, "text")
+    sent += attachments_append(node, user, "binary")
+    with contextlib.closing(Imap(node, user)) as client:
+        check([body for _, body in client.fetch_all("INBOX")[1]] == sent, "attachments have changed")
+    audit_is_replicated(node, "audited.example")
+    node.stop()
+    gains_second_zone(node.cluster, user)
+    t.say("attachments and audit records of format 2 are kept")
 
 
 def problems_cross_versions(t, old, new):
@@ -307,17 +244,32 @@ def problems_cross_versions(t, old, new):
 
 
 def old_nodes_look_healthy(node):
-    """Earlier releases send no health reports. A stalled body link would be reported within 10 s."""
+    """A stalled body link would be reported within 10 s."""
     false_alarms = {"slow-link", "body-link-stalled", "mail-in-one-zone"}
     holds_for(lambda: not false_alarms & dict(problems(node)).keys(), 12, lambda: f"with mixed versions: {problems(node)}")
 
 
-def run(t):
-    releases_live_on(t)
-    here = os.path.join(t.build, "maild")
-    old = Build(t.args.old or here)
-    new = Build(here if t.args.old else os.path.join(t.build, "jepsen-like", "maild-next"))
-    problems_cross_versions(t, old, new)
+def administer(t, node, build, name):
+    """With that build's mailctl: commands that the previous release's manual shows, among them all that have changed their operation."""
+    client = copy.copy(node)
+    client.cluster = types.SimpleNamespace(build=os.path.dirname(build.path))
+    user, folder, export = f"ann@{name}.example", os.path.join(t.dir, name), os.path.join(t.dir, name + "-export")
+    client.ctl("domain", "add", f"{name}.example")
+    client.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    with contextlib.closing(Imap(node, user)) as imap:
+        imap.append("INBOX", b"Subject: kept\r\n\r\ntext\r\n")
+    for command in ("node add spare 127.0.0.1:9", "node replace spare other 127.0.0.1:19 --yes", "node list", "node remove other --yes",
+                    f"node role {node.name} voter", f"node readdress {node.name} {node.host}:{node.port['peer']}", "node jobs", "upgrade",
+                    f"alias add all@{name}.example {user}", f"user quota {user} 1G", f"user show {user}", "queue list", "settings list",
+                    f"user lock {user} --preview", f"backup run {folder}", f"backup list {folder}", f"backup verify {folder}",
+                    f"backup restore {folder} --user {user} --to Dry --dry-run", f"backup restore {folder} --user {user} --to Restored",
+                    f"user export {user} {export}", f"mail search --user {user} --subject kept", "export", "audit"):
+        client.ctl(*command.split())
+    filled = {row["name"]: row["messages"] for row in ask(client, "mailbox", "list", user)["mailboxes"] if row["messages"]}
+    check(filled == {"INBOX": 1, "Restored/INBOX": 1}, f"with the mailctl of {build.version}, {user} has {filled}")
+
+
+def rolling_upgrade(t, old, new):
     cluster = t.cluster(env=old.env, settings=["node.zone=a"])
     cluster.add_users(4)
     ledger = Ledger()
@@ -326,47 +278,59 @@ def run(t):
     n3.configure("node", zone="b")
     n3.start()
     cluster.wait_well()
-    before = upgrade(n1)
-    if before["format"] >= 8:  # otherwise writes are deferred while the only voter of zone b restarts
+    before = upgrade(n1)["format"]
+    if before >= 8:  # otherwise writes are deferred while the only voter of zone b restarts
         n1.ctl("settings", "set", "acknowledge.zones", "1")
     with Load(cluster, ledger, smtp=2, append=2, pause=0.1 if t.quick else 0.02) as load:
         rolling = Rolling(t, cluster, load)
         load.run_for(0.5)
         rolling.change(n1, new)
-        mixed = upgrade(n1)
-        check(mixed["format"] == before["format"], f"the format changed by itself: {mixed}")
-        newer = mixed["newest"] > mixed["format"]
-        if newer:
-            finalize_refused(n1, f"is running version {re.escape(old.version)}, which does not support format {mixed['newest']}")
-            if mixed["format"] < 5:
-                r = n1.ctl("settings", "set", "probe", "yes", ok=False)
-                check(r.returncode and "requires a finalized upgrade" in r.stderr, f"the probe before format 5: {r.stdout}{r.stderr}")
-        if t.args.old:
+        finalize_refused(n1, f"is running version {re.escape(old.version)}, which does not support format {before + 1}")
+        if not t.quick:
             old_nodes_look_healthy(n1)
+        administer(t, n1, old, "old-mailctl")
+        administer(t, n2, new, "new-mailctl")
+        t.say(f"{old.version} and {new.version} run side by side, and each mailctl administers the other's maild")
         rolling.change(n2, new)
+        rolling.change(n3, new, lambda: finalize_refused(n1, f"{n3.name} is not responding"))
         n1.ctl("domain", "add", "upgraded.example")
-        rolling.change(n1, old)
+        holds_for(lambda: upgrade(n1)["format"] == before, 3, "the previous release's format is finalized without the operator")
+        for node in cluster.nodes:
+            rolling.change(node, old)
         n1.ctl("domain", "add", "rolled-back.example")
         check("domain add upgraded.example" in n1.ctl("audit").stdout, "an audit record is unreadable after a rollback")
-        t.say(f"{old.version} and {new.version} run side by side, and {n1.name} went back")
-        rolling.change(n1, new)
-        rolling.change(n3, new, (lambda: finalize_refused(n1, f"{n3.name} is not responding")) if newer else None)
-        if before["format"] < 4:
-            zone_rule_refused(n2)
-        done = json.loads(n2.ctl("upgrade", "finalize", "--yes", "--json").stdout)
-        check(done["format"] == mixed["newest"], f"upgrade finalize: {done}")
+        t.say(f"all nodes had {new.version}, and are back at {old.version}")
+        for node in cluster.nodes:
+            rolling.change(node, new)
+        done = ask(n2, "upgrade", "finalize", "--yes")
+        check(done["format"] == before + 1, f"upgrade finalize: {done}")
         wait_for(lambda: not cluster.status()["upgrade"], 30, lambda: f"mailctl status still says: {cluster.status()['upgrade']}")
         audit_is_replicated(n2, "upgraded.example", "rolled-back.example")
         require_two_zones(n2)
         load.run_for(0.5)
         load.end()
         rolling.check()
-        t.say(f"all have {new.version}, and format {done['format']} is in force; {len(rolling.stops)} restarts, no operation was refused elsewhere")
-    if newer:
-        put_back_too_late(t, cluster, n3, old, new)
-        comes_too_late(t, cluster, old)
-    for n in cluster.nodes:
-        for user in cluster.users:
-            Imap(n, user, PASSWORD).close()
+        t.say(f"format {done['format']} is active; {len(rolling.stops)} restarts, and no operation was refused elsewhere")
+    put_back_too_late(t, cluster, n3, old, new)
+    comes_too_late(t, cluster, old)
     ledger.check_all(cluster.nodes, t.say)
     cluster.verify()
+    return cluster
+
+
+def next_release(t, cluster, present):
+    """This build refuses a later format, too."""
+    later = Build(os.path.join(t.build, "jepsen-like", "maild-next"))
+    install(cluster, later)
+    cluster.wait_well()
+    finalize(cluster)
+    put_back_too_late(t, cluster, cluster.nodes[2], present, later)
+    comes_too_late(t, cluster, present)
+
+
+def run(t):
+    old, new = previous_build(), Build(os.path.join(t.build, "maild"))
+    releases_live_on(t)
+    stored_in_format_2(t)
+    problems_cross_versions(t, old, new)
+    next_release(t, rolling_upgrade(t, old, new), new)

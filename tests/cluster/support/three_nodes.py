@@ -1,17 +1,21 @@
-"""The users and addresses of the fixture in releases/unnumbered, and everything that a node shows of them."""
+"""The users and addresses of the archives in releases/three-nodes, everything that a node shows of them, and machines to open them on."""
 import base64
+import contextlib
 import hashlib
 import imaplib
 import json
+import os
 import poplib
 import re
+import socket
 import ssl
 
-from support.cluster import check
+from support.cluster import Cluster, check, devcluster, free_base, wait_for
+from support.sink import Sink, certificate
 
 USERS = {"ann@example.org": "first Quince-4711 horse", "bob@example.org": "pässwörd-会议-0815x"}
 LOCKED = "left@example.org"
-# The fixture records the peer and smarthost addresses, so they are fixed. GUARD lets one run at a time use them.
+# The archives record the peer and smarthost addresses, so they are fixed. GUARD lets one run at a time use them.
 HOST, GUARD, RELAY_PORT, RELAY_LOGIN = "127.41.45.9", 7400, 7425, ("us", "Relay-secret-99")
 ROUTE = f"* host=relay.example:{RELAY_PORT} tls=verify user={RELAY_LOGIN[0]} password={RELAY_LOGIN[1]}"
 
@@ -56,7 +60,7 @@ def mailbox_look(c, name):
 
 
 def look(node):
-    """Everything that IMAP, POP3 and mailctl show, by name. The fixture has the same as seen through the old build."""
+    """Everything that IMAP, POP3 and mailctl show, by name. The archives have the same as seen through the old build."""
     seen = {}
     for user, password in USERS.items():
         c = login(node, user)
@@ -76,3 +80,54 @@ def look(node):
     commands += [f"mailbox list {user}" for user in [*USERS, LOCKED]]
     commands += [f"settings get {name}" for name in ("postmaster", "queue.routes", "queue.hosts", "queue.lifetime")]
     return seen | {command: json.loads(node.ctl(*command.split(), "--json").stdout) for command in commands}
+
+
+def contains(now, was):
+    """Objects may have more fields now."""
+    if isinstance(was, dict):
+        return all(key in now and contains(now[key], value) for key, value in was.items())
+    if isinstance(was, list):
+        return len(now) == len(was) and all(map(contains, now, was))
+    return now == was
+
+
+def compare(node, was):
+    now = look(node)
+    differing = [f"{key}: was {was.get(key)}, is {now.get(key)}" for key in sorted(was.keys() | now.keys())
+                 if key not in now or key not in was or not contains(now[key], was[key])]
+    check(not differing, f"{node.name} differs in {len(differing)} values:\n    " + "\n    ".join(differing[:10]))
+
+
+def machines(t, name, ca_file):
+    """Three configured nodes without data."""
+    directory = t.folder(name)
+    c = Cluster.__new__(Cluster)
+    c.dir, c.build, c.users, c.env = directory, t.build, [], dict(os.environ)
+    made = devcluster.Cluster(directory)
+    settings = [f"queue.ca_file={ca_file}", "queue.resolvers=127.0.0.1:9"]
+    with open(made.state, "w") as f:
+        json.dump({"nodes": 0, "base_port": free_base(100), "build": t.build, "set": settings}, f)
+    made.load().make_tls()
+    c.machines_add(3)
+    t.cleanups.append(lambda: Cluster.end(directory))
+    t.clusters.append(c)
+    return c
+
+
+def addresses_take(t):
+    guard = socket.socket()
+    t.cleanups.append(guard.close)
+
+    def bound():
+        with contextlib.suppress(OSError):
+            guard.bind((HOST, GUARD))
+            return True
+    wait_for(bound, 600, f"another run uses {HOST}")
+
+
+def smarthost(t):
+    """The server that ROUTE names, and the file with its certificate."""
+    cert = certificate(t.folder("relay"), "relay.example")
+    sink = Sink("relay.example", RELAY_PORT, cert=cert, login=RELAY_LOGIN, address=HOST)
+    t.cleanups.append(sink.end)
+    return sink, cert[0]

@@ -1,0 +1,159 @@
+"""Three killed nodes of 0.5.0 finalize by themselves and lose nothing, also if they are killed again or one of them is late or too old.
+
+releases/three-nodes/make describes the archive. The full form also tries each interruption alone, and random ones."""
+import contextlib
+import json
+import os
+import random
+import runpy
+import shutil
+import socket
+import types
+from pathlib import Path
+
+from support.builds import EVERY_FORMAT, Build, release
+from support.cluster import TOP, check, wait_for
+from support.health import holds_for
+from support.mailctl import ask, queue
+from support.state_corruption import no_disk_is_blamed
+from support.three_nodes import ROUTE, addresses_take, compare, machines, peer, smarthost
+from support.upgrading import unpacked
+
+shim = types.SimpleNamespace(**runpy.run_path(os.path.join(TOP, "tests", "fault", "faults", "control.py")))
+
+ARCHIVE, OLD_FORMAT = "three-nodes/0.5.0", 4
+CLIENT_PORTS = "smtp", "lmtp", "submission", "imap", "imaps", "pop3", "sieve", "web", "https"
+STEPS = {  # in the order of the upgrade
+    "while it opens the log": {"at": 2, "path": "/raft/"},
+    "during the election": {"at": 1, "calls": ["write"], "path": "/raft/metadata", "action": "after"},
+    "while it replays the log": {"at": 2, "calls": ["write"], "path": "/state/data.mdb", "action": "torn"},
+    "with the finalize command in its log": {"at": 1, "calls": ["rename"], "path": "/format"},
+    "between the format file and the store": {"at": 1, "calls": ["rename"], "path": "/format", "action": "after"},
+    "while it starts to serve": {"at": 1, "path": "/texts"},
+}
+
+
+class Site:
+    def __init__(self, t):
+        addresses_take(t)
+        self.t, (self.sink, ca_file) = t, smarthost(t)
+        self.cluster = machines(t, "cluster1", ca_file)
+        self.nodes = self.cluster.nodes
+        for node in self.nodes:
+            node.configure("peer", listen=peer(node.number))
+
+    def reset(self):
+        """Puts the archive's data on the stopped machines."""
+        folder = Path(unpacked(self.t, ARCHIVE))
+        for node in self.nodes:
+            if node.pid():
+                node.kill()
+            shutil.rmtree(node.data)
+            (folder / node.name).rename(node.data)
+        self.was = json.loads((folder / "was.json").read_text())
+        for user in self.was["user list"]["users"]:
+            del user["last_login_ms"]
+        self.arrived_before = self.sink.count()
+
+    def arrived(self):
+        return sorted((a.name, a.recipients, a.user) for a in self.sink.arrivals[self.arrived_before:])
+
+    def interrupt(self, **point):
+        """Starts all nodes, and kills them when the first one dies at that point. Returns where that was, or None if all serve."""
+        controls = [shim.Control(node.conf + ".control") for node in self.nodes]
+        with contextlib.ExitStack() as stack:
+            for node, control in zip(self.nodes, controls):
+                control.arm(**point)
+                stack.callback(shim.end, shim.spawn(control, self.t.build, node.dir, node.data, "--config", node.conf))
+            wait_for(lambda: any(c.hits for c in controls) or all(node.ready() for node in self.nodes), 60,
+                     "the nodes neither die nor serve", every=0.005)
+        return next((control.last for control in controls if control.hits), None)
+
+    def open_whole(self, readers=None, may_repeat=False):
+        """may_repeat: a node may have died after it had sent the due message, and before it had recorded that."""
+        for node in self.nodes:
+            node.start()
+        wait_for(lambda: all(node.ready() for node in self.nodes), 60, "the upgraded nodes do not serve")
+        self.cluster.wait_well()
+        for node in self.nodes:
+            formats = ask(node, "upgrade")
+            check(formats["format"] == formats["newest"], f"{node.name} serves with {formats}")
+        wait_for(lambda: len(queue(self.nodes[0])) == 2, 180, "the due message does not leave")
+        arrived = self.arrived()
+        check(arrived == [("82", ["due@remote.example"], "us")] * (max(1, len(arrived)) if may_repeat else 1), f"the smarthost got {arrived}")
+        for node in readers or self.nodes[:1]:
+            compare(node, self.was)
+            no_disk_is_blamed(node, "an upgrade")
+        self.cluster.verify()
+
+
+def stored_format(node):
+    return int(Path(node.data, "format").read_text().split()[0])
+
+
+def greets(node, service):
+    with contextlib.suppress(ConnectionRefusedError), socket.create_connection((node.host, node.port[service]), timeout=10):
+        return True
+    return False
+
+
+def only_replicate(site, nodes, cause):
+    """They have a quorum, but wait for another member and say why."""
+    for node in nodes:
+        wait_for(lambda: cause in node.ctl("status", ok=False).stdout + node.ctl("status", ok=False).stderr, 30,
+                 lambda: f"{node.name} does not say {cause!r}: {node.ctl('status', ok=False)}", every=0.3)
+    holds_for(lambda: not any(node.ready() or node.read_ready() for node in nodes), 2, "a node is ready with the old format")
+    for node in nodes:
+        check(not [service for service in CLIENT_PORTS if greets(node, service)], f"{node.name} accepts clients with the old format")
+        check(stored_format(node) == OLD_FORMAT, f"{node.name} has changed its format without the other member")
+        check(node.ctl("domain", "add", "early.example", ok=False).returncode, f"{node.name} accepts a change with the old format")
+
+
+def late_node(site):
+    first, second, late = site.nodes
+    first.start()
+    second.start()
+    only_replicate(site, [first, second], late.name)
+    check(not site.arrived(), "the queue runs with the old format")
+    site.open_whole(site.nodes)
+    first.ctl("queue", "release", "--all")
+    first.ctl("settings", "set", "queue.routes", ROUTE)  # without the hold on paused.example
+    first.ctl("queue", "flush")
+    wait_for(lambda: not queue(first), 60, "the queue does not empty")
+    check([name for name, *_ in site.arrived()] == ["80", "81", "82"], f"the smarthost got {site.arrived()}")
+
+
+def member_too_old(site):
+    first, second, third = site.nodes
+    old = Build(os.path.join(release(*EVERY_FORMAT), "maild"))
+    first.start()
+    second.start()
+    site.cluster.env.update(old.env)
+    third.start()
+    del site.cluster.env["MERLION_LAUNCHER"]
+    only_replicate(site, [first, second], old.version)
+    third.stop()
+    site.open_whole()
+
+
+def killed_at(site, steps):
+    for step in steps:
+        check(site.interrupt(**STEPS[step]), f"no node was killed {step}")
+    site.open_whole(may_repeat=True)
+
+
+def run(t):
+    site = Site(t)
+    for part in late_node, member_too_old:
+        site.reset()
+        part(site)
+        t.say(part.__name__.replace("_", " "))
+    for steps in [list(STEPS)] + ([] if t.quick else [[step] for step in STEPS]):
+        site.reset()
+        killed_at(site, steps)
+        t.say(f"killed {'; '.join(steps)}")
+    for _ in range(0 if t.quick else 10):
+        site.reset()
+        places = [site.interrupt(at=random.randint(1, 120), action=random.choice(["before", "after", "torn"])) for _ in range(3)]
+        t.say(f"killed at {places}")
+        site.open_whole(may_repeat=True)
