@@ -12,7 +12,7 @@ import types
 from pathlib import Path
 
 from support.builds import EVERY_FORMAT, Build, release
-from support.cluster import TOP, check, wait_for
+from support.cluster import TOP, check, devcluster, wait_for
 from support.health import holds_for
 from support.mailctl import ask, queue
 from support.state_corruption import no_disk_is_blamed
@@ -22,7 +22,6 @@ from support.upgrading import unpacked
 shim = types.SimpleNamespace(**runpy.run_path(os.path.join(TOP, "tests", "fault", "faults", "control.py")))
 
 ARCHIVE, OLD_FORMAT = "three-nodes/0.5.0", 4
-CLIENT_PORTS = "smtp", "lmtp", "submission", "imap", "imaps", "pop3", "sieve", "web", "https"
 STEPS = {  # in the order of the upgrade
     "while it opens the log": {"at": 2, "path": "/raft/"},
     "during the election": {"at": 1, "calls": ["write"], "path": "/raft/metadata", "action": "after"},
@@ -53,7 +52,7 @@ class Site:
         self.was = json.loads((folder / "was.json").read_text())
         for user in self.was["user list"]["users"]:
             del user["last_login_ms"]
-        self.arrived_before = self.sink.count()
+        self.arrived_before = len(self.sink.arrivals)
 
     def arrived(self):
         return sorted((a.name, a.recipients, a.user) for a in self.sink.arrivals[self.arrived_before:])
@@ -104,7 +103,7 @@ def only_replicate(site, nodes, cause):
                  lambda: f"{node.name} does not say {cause!r}: {node.ctl('status', ok=False)}", every=0.3)
     holds_for(lambda: not any(node.ready() or node.read_ready() for node in nodes), 2, "a node is ready with the old format")
     for node in nodes:
-        check(not [service for service in CLIENT_PORTS if greets(node, service)], f"{node.name} accepts clients with the old format")
+        check(not [service for service, *_ in devcluster.LISTENERS if greets(node, service)], f"{node.name} accepts clients with the old format")
         check(stored_format(node) == OLD_FORMAT, f"{node.name} has changed its format without the other member")
         check(node.ctl("domain", "add", "early.example", ok=False).returncode, f"{node.name} accepts a change with the old format")
 
