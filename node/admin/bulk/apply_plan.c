@@ -645,12 +645,13 @@ static void setting_plan(struct planning *p, struct apply_item *i)
 {
     const struct setting *known = setting_find(i->name);
     struct err_detail why = {{0}};
-    struct slice is = {0};
     if (!known) {
         apply_wrong(p->a, i->line, "no such setting: %s; see mailctl settings list", i->name);
         return;
     }
-    (void)store_setting_get(p->v, slice_str(i->name), &is);
+    const struct slice is = setting_stored(p->v, known);
+    if (setting_migrate(known, slice_str(i->value)).n == 0)
+        i->value[0] = 0;
     if (setting_same(p->r, known, is, slice_str(i->value))) /* even if it has invisible characters */
         return;
     if (text_check_setting(i->name, i->value, &why) != 0) {

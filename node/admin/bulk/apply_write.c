@@ -73,13 +73,13 @@ static void cluster_write(struct writing *w)
 void apply_write(struct apply *a, struct store_view *v, bool hashes)
 {
     struct writing w = {a, v, hashes};
-    struct slice value;
     store_domain_each(v, slice_make(NULL, 0), domain_write, &w);
     store_account_each(v, slice_make(NULL, 0), slice_make(NULL, 0), user_write, &w);
     store_alias_each(v, slice_make(NULL, 0), alias_write, &w);
     apply_shares_write(a, v);
     for (size_t i = 0; i < setting_n; i++) {
-        if (store_setting_get(v, slice_str(settings[i].name), &value) || value.n == 0)
+        struct slice value = setting_stored(v, &settings[i]);
+        if (value.n == 0)
             continue;
         /* Without its secret, which no other cluster can decrypt. */
         if (&settings[i] == setting_find("queue.srs") &&

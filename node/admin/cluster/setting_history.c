@@ -1,5 +1,6 @@
 /* mailctl settings history and revert: the previous values that audit records hold. */
 #include "node/admin/cluster/setting_change.h"
+#include "node/admin/cluster/settings.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/preview/effects.h"
 #include "node/admin/steps.h"
@@ -75,6 +76,8 @@ static void revert_now(struct admin_call *c)
     if (!v)
         return;
     bool is_found = previous_find(v, &c->request, &value);
+    if (is_found)
+        value = setting_migrate(setting_find(arg(c, "name")), value);
     if (is_found && strcmp(arg(c, "name"), "queue.srs") == 0)
         value = srs_setting_without_exposed(c->host->services->replication, value);
     bool is_usable =

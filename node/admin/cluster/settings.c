@@ -260,6 +260,19 @@ const struct setting *setting_find(const char *name)
     return setting_lookup(slice_str(name), &id) ? &settings[id] : NULL;
 }
 
+/* The store keeps the old value, which a node of 0.8.0 may still read. */
+struct slice setting_migrate(const struct setting *known, struct slice value)
+{
+    const bool is_gone = known == &settings[SETTING_MAILCTL_CONFIRM] && slice_eq(value, SLICE_LITERAL("auto"));
+    return is_gone ? SLICE_LITERAL("") : value;
+}
+
+struct slice setting_stored(struct store_view *v, const struct setting *known)
+{
+    struct slice value;
+    return store_setting_get(v, slice_str(known->name), &value) ? SLICE_LITERAL("") : setting_migrate(known, value);
+}
+
 unsigned setting_password_length(struct store_view *v)
 {
     return (unsigned)setting_number(v, SETTING_PASSWORD_LENGTH, POLICY_LENGTH_MAX);
@@ -354,9 +367,7 @@ const struct setting *setting_named(struct admin_call *c)
 
 static json_t *setting_json(struct store_view *v, const struct setting *known)
 {
-    struct slice value;
-    if (store_setting_get(v, slice_str(known->name), &value))
-        value = slice_make(NULL, 0);
+    struct slice value = setting_stored(v, known);
     json_t *row =
         json_pack("{s:s, s:o, s:s}", "name", known->name, "value",
                   json_stringn_nocheck(value.n ? (const char *)value.p : "", value.n), "default", known->otherwise);
@@ -508,8 +519,8 @@ void setting_change(struct admin_call *c)
     struct buf previous = {0};
     if (store_setting_get(v, slice_str(known->name), &stored) == 0)
         buf_append_slice(&previous, stored);
-    json_object_update_new(admin_result(c),
-                           json_pack("{s:s, s:o}", "name", known->name, "previous", admin_text(buf_slice(&previous))));
+    json_object_update_new(admin_result(c), json_pack("{s:s, s:o}", "name", known->name, "previous",
+                                                      admin_text(setting_stored(v, known))));
     if (r)
         admin_fail(c, ERR_INVALID, "see: mailctl settings list --help", "%s", why.text);
     else if (stays)

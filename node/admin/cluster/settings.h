@@ -20,6 +20,10 @@ extern const struct setting settings[]; /* from protocol/admin/settings.def */
 extern const size_t setting_n;
 
 const struct setting *setting_find(const char *name); /* NULL: no such one */
+/* A value from the store, the audit log or an export, as this release writes it. Empty: the default applies. */
+struct slice setting_migrate(const struct setting *known, struct slice value);
+/* The stored value after setting_migrate. Valid until the view is closed. */
+struct slice setting_stored(struct store_view *v, const struct setting *known);
 /* Appends the value with its addresses and host names in the store's spelling (node/core/runtime/address.h). Any thread. */
 void setting_respell(struct store_view *v, const struct setting *known, struct slice value, struct buf *out);
 /* Runs the validator, and checks that sealed URLs can be decrypted. Any thread, of a member. */
