@@ -125,28 +125,20 @@ static void node_validate(struct config *c)
         REPORT(c, CONFIG_WARNING, "node", "name", "[node] name = %s is not a host name: also set hostname", c->name);
 }
 
-static void advertise_validate(struct config *c, unsigned listen_port)
+static void advertise_validate(struct config *c)
 {
     const char *key = c->peer_advertise ? "advertise" : "listen";
     if (!c->peer_advertise)
         c->peer_advertise = mem_strdup(c->peer_listen);
-    struct slice text = slice_str(c->peer_advertise);
-    if (endpoint_parse(text).port == 0 && text.n < 120 && is_host(text)) {
-        char whole[128];
-        snprintf(whole, sizeof whole, "%s:%u", c->peer_advertise, listen_port);
-        REPORT(c, CONFIG_WARNING, "peer", key, "[peer] advertise without a port is deprecated: using %s", whole);
-        mem_free(c->peer_advertise);
-        c->peer_advertise = mem_strdup(whole);
-    }
     struct endpoint at = endpoint_parse(slice_str(c->peer_advertise));
     if (at.port && is_wildcard(at.host))
-        REPORT(c, CONFIG_WARNING, "peer", key,
-               "[peer] nodes on other machines cannot connect to %s: set advertise to this node's host name or "
-               "address, with its port; advertising a wildcard address is deprecated",
+        REPORT(c, CONFIG_ERROR, "peer", key,
+               "[peer] other nodes cannot connect to the wildcard address %s: set advertise to this node's host name "
+               "or address, with its port",
                c->peer_advertise);
     else if (at.port == 0 || !is_host(at.host))
-        REPORT(c, CONFIG_MISTAKE, "peer", key, "[peer] %s = %s: expected HOST:PORT, such as mail1.example.org:7450",
-               key, c->peer_advertise);
+        REPORT(c, at.port ? CONFIG_MISTAKE : CONFIG_ERROR, "peer", key,
+               "[peer] %s = %s: expected HOST:PORT, such as mail1.example.org:7450", key, c->peer_advertise);
 }
 
 static const char *override_conflict(const struct config *c, struct slice name, struct slice address)
@@ -188,7 +180,7 @@ static void peer_validate(struct config *c)
     if (!is_wildcard(at.host) && !is_host(at.host))
         REPORT(c, CONFIG_MISTAKE, "peer", "listen", "[peer] listen = %s: expected HOST:PORT, such as [::]:7450",
                c->peer_listen);
-    advertise_validate(c, at.port);
+    advertise_validate(c);
     if (c->peer_addresses)
         overrides_validate(c);
 }
@@ -259,14 +251,9 @@ static void tls_validate(struct config *c)
 static void peer_ports_validate(struct config *c, const char *section, const struct listener_config *l, unsigned line)
 {
     struct endpoint peer = endpoint_parse(slice_str(c->peer_listen));
-    if (peer.port == 0 || (l->port != peer.port && l->port != peer.port + 1))
-        return;
-    if (peer.host.n == 0 || slice_eq(peer.host, SLICE_LITERAL("*")))
-        peer.host = SLICE_LITERAL("0.0.0.0");
-    bool collides = overlap(peer.host, slice_str(l->address));
-    config_report(c, collides ? CONFIG_ERROR : CONFIG_WARNING, line,
-                  "[%s] port %u is reserved: [peer] listen uses ports %u and %u%s", section, l->port, peer.port,
-                  peer.port + 1, collides ? "" : "; using them on another address is deprecated");
+    if (peer.port && (l->port == peer.port || l->port == peer.port + 1))
+        config_report(c, CONFIG_ERROR, line, "[%s] port %u is reserved: [peer] listen uses ports %u and %u", section,
+                      l->port, peer.port, peer.port + 1);
 }
 
 /* Against the first n listeners. */
@@ -327,12 +314,9 @@ static void listener_validate(struct config *c, unsigned index)
 static void http_validate(struct config *c)
 {
     struct listener_config http;
-    if (listener_address_parse(slice_str(c->http_listen), &http))
+    if (listener_address_parse(slice_str(c->http_listen), &http) || http.port == 0)
         REPORT(c, CONFIG_ERROR, "http", "listen", "[http] listen = %s: expected ADDRESS:PORT, such as 127.0.0.1:8080",
                c->http_listen);
-    else if (http.port == 0)
-        REPORT(c, CONFIG_WARNING, "http", "listen",
-               "[http] listen = %s: port 0 is deprecated, because the port changes at each start", c->http_listen);
     else
         socket_validate(c, "http", &http, c->listener_n);
 }

@@ -30,7 +30,7 @@ SITE_BYTES = 1 << 30  # of mail on a node, after which the next case gets a new 
 BOTH = {"read", "write"}
 
 # Clients do not notice these, so status need not name the node, and the node must stay in service.
-HARMLESS = ["node.log_*", "node.hostname=*", "node.zone=*", "admin.socket=*", "http.admin=*", "store.map_size_mb=*",
+HARMLESS = ["node.log_*", "node.hostname=*", "node.zone=*", "admin.socket=*", "http.admin=*",
             "node.name=wrong",  # a member keeps the name that it joined with
             "peer.lead=*", "queue.deliveries=*", "limits.workers=*", "limits.memory_mb=max", "filter.controller=*",
             "peer.listen=wrong",  # the node announces its new address

@@ -44,7 +44,6 @@ TEXTS = {
     "balancer.address": NOWHERE,
     "tls.certificate": lambda m: m.site.certificate("wrong.example"),
     "tls.key": lambda m: m.site.tls / "ca.key",
-    "store.map_size_mb": "1",
     "store.attachment_text": "/bin/false",
     "filter.rspamd": f"{NOWHERE}:11333",
     "filter.milter": f"inet:{NOWHERE}:7357",

@@ -24,7 +24,7 @@ KEY_TEXTS = {
     "peer.listen": "0.0.0.0:{port[peer]}", "peer.advertise": "localhost:{port[peer]}", "peer.addresses": "{peers}",
     "http.listen": "0.0.0.0:{port[http]}",
     "tls.certificate": "{tls}/node{n}.pem", "tls.key": "{tls}/../tls/key.pem",
-    "store.map_size_mb": "1024", "store.attachment_text": "/bin/cat",
+    "store.attachment_text": "/bin/cat",
     "filter.rspamd": "127.0.0.1:11333", "filter.milter": "inet:127.0.0.1:7357",
     "queue.resolvers": "{resolver},{resolver}", "queue.ca_file": "{tls}/../tls/ca.pem",
     "listener.listen": "0.0.0.0:{port[NAME]}", "listener.proxy_trusted": "127.0.4.0/24",
@@ -33,6 +33,7 @@ NOT_VARIED = ["balancer.address"]  # it needs keepalived, which the scenario `ba
 # Keys that are valid only with others.
 OTHER_CERTIFICATE = {"tls other.certificate": "{tls}/other.pem", "tls other.key": "{tls}/key.pem"}
 COMPANIONS = {"filter.controller": {"filter.rspamd": KEY_TEXTS["filter.rspamd"], "filter.controller": "127.0.0.1:11334"},
+              "peer.listen": {key: KEY_TEXTS[key] for key in ("peer.listen", "peer.advertise")},
               **{key: OTHER_CERTIFICATE for key in OTHER_CERTIFICATE}}
 # Values that work, for the settings whose examples in the reference are missing or name other machines. No value: it is not varied.
 SETTING_TEXTS = {

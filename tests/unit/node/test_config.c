@@ -413,42 +413,35 @@ static void test_no_false_alarm(void **state)
     }
 }
 
-/* Builds before release 0.2.0 started with these. */
-static void test_deprecated(void **state)
+/* Each would be easy to misread, so the node does not start. */
+static void test_ambiguous(void **state)
 {
     (void)state;
     static const struct {
-        const char *text;
-        unsigned line;
-        const char *advertise;
-        unsigned recipients, voters, trusted;
-        const char *resolvers;
+        const char *text, *says;
     } rows[] = {
-        {MINIMAL "[store]\nmap_size_mb = 16384\n", 7, .voters = 3},
-        {MINIMAL "[limits]\nrecipients = 10000\n", 7, .recipients = 1000},
-        {MINIMAL "voters = 5\nvoters = 1\n", 7, .voters = 1},
-        {MINIMAL "voters = 5\n[store]\n[peer]\nvoters = 1\n", 9, .voters = 1},
-        {MINIMAL "voters = 5\n  1\n", 7, .voters = 1},
-        {MINIMAL "[queue]\nresolvers = 127.0.0.1,\n  [::1]:53\n", 8, .resolvers = "127.0.0.1,[::1]:53"},
-        {MINIMAL "[queue]\nresolvers = 127.0.0.1\n  fd00::53\n", 8, .resolvers = "127.0.0.1,fd00::53"},
-        {MINIMAL LISTENER("a", "*:25") "proxy_trusted = 192.0.2.0/24\n\tfd00::/8 ::1/128\n", 10, .trusted = 3},
-        {MINIMAL LISTENER("a", "*:25") "proxy_trusted = 192.0.2.0/24\nproxy_trusted = fd00::/8\n", 10, .trusted = 2},
-        {"[node]\nname = n1\ndata = d\n[peer]\nlisten = 0.0.0.0:7450\n", 5, .advertise = "0.0.0.0:7450"},
-        {MINIMAL "advertise = [::]:7450\n", 6, .advertise = "[::]:7450"},
-        {MINIMAL "advertise = mail1\n", 6, .advertise = "mail1:1"},
-        {MINIMAL LISTENER("a", "192.0.2.1:2"), 8, .voters = 3},
-        {MINIMAL "[http]\nlisten = 127.0.0.1:0\n", 7, .voters = 3},
+        {MINIMAL "[store]\nmap_size_mb = 16384\n",
+         ":7: unknown key map_size_mb in [store]: expected one of state_max_mb"},
+        {MINIMAL "[limits]\nrecipients = 1001\n", ":7: recipients = 1001: expected an integer from 1 to 1000"},
+        {MINIMAL "voters = 5\nvoters = 1\n", ":7: [peer] voters is already set on line 6"},
+        {MINIMAL "voters = 5\n[store]\n[peer]\nvoters = 1\n", ":9: [peer] voters is already set on line 6"},
+        {MINIMAL "voters = 5\n  1\n", ":7: a value cannot continue on an indented line"},
+        {MINIMAL "[queue]\nresolvers = 127.0.0.1,\n  [::1]:53\n", ":8: a value cannot continue"},
+        {MINIMAL "[queue]\nresolvers = 127.0.0.1\n  fd00::53\n", "whole value of resolvers on one line"},
+        {MINIMAL LISTENER("a", "*:25") "proxy_trusted = 192.0.2.0/24\n\tfd00::/8 ::1/128\n", ":10: a value cannot"},
+        {MINIMAL LISTENER("a", "*:25") "proxy_trusted = 192.0.2.0/24\nproxy_trusted = fd00::/8\n",
+         ":10: [listener a] proxy_trusted is already set on line 9"},
+        {"[node]\nname = n1\ndata = d\n[peer]\nlisten = 0.0.0.0:7450\n", ":5: [peer] other nodes cannot connect"},
+        {MINIMAL "advertise = [::]:7450\n", ":6: [peer] other nodes cannot connect to the wildcard address"},
+        {MINIMAL "advertise = mail1\n", ":6: [peer] advertise = mail1: expected HOST:PORT"},
+        {MINIMAL LISTENER("a", "192.0.2.1:2"), ":8: [listener a] port 2 is reserved"},
+        {MINIMAL "[http]\nlisten = 127.0.0.1:0\n", ":7: [http] listen = 127.0.0.1:0: expected ADDRESS:PORT"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct config *c = load_with(rows[i].text, CONFIG_WARNING, rows[i].line, "deprecated");
-        assert_int_equal(c->state_max, 0);
-        assert_int_equal(c->listeners[0].listener.trusted_n, rows[i].trusted);
-        assert_true(!rows[i].recipients || c->recipients_max == rows[i].recipients);
-        assert_true(!rows[i].voters || c->voters == rows[i].voters);
-        if (rows[i].advertise)
-            assert_string_equal(c->peer_advertise, rows[i].advertise);
-        if (rows[i].resolvers)
-            assert_string_equal(c->queue_resolvers, rows[i].resolvers);
+        struct config *c;
+        struct err_detail e = {{0}};
+        if (load(rows[i].text, &c, &e) != ERR_INVALID || !strstr(e.text, rows[i].says))
+            fail_msg("row %zu: %s", i, e.text);
         config_free(&c);
     }
 }
@@ -502,7 +495,7 @@ int main(void)
                                        cmocka_unit_test(test_warnings),
                                        cmocka_unit_test(test_bad_overrides),
                                        cmocka_unit_test(test_no_false_alarm),
-                                       cmocka_unit_test(test_deprecated),
+                                       cmocka_unit_test(test_ambiguous),
                                        cmocka_unit_test(test_all_problems),
                                        cmocka_unit_test(test_error_after_many_warnings)};
     return cmocka_run_group_tests(tests, NULL, NULL);
