@@ -264,12 +264,8 @@ int checkpoint_make(struct checkpoint *c, const struct store_view *v)
         return rc;
     if (rc == 0)
         rc = portions_write(v->env->env, k.page_size);
-    if (rc || mdb_env_sync(v->env->env, 1)) {
-        const char *why = strerror(errno);
-        rc = failed("sync");
-        log_event(LOG_ERROR, "store sync failed", LOG_S("why", why)); /* the event's earlier name, for alerts */
-        return rc;
-    }
+    if (rc || mdb_env_sync(v->env->env, 1))
+        return failed("sync");
     rc = keep(c, &k);
     return rc == ERR_IO ? failed("write") : rc;
 }

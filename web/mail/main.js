@@ -5,7 +5,7 @@
 //   message/ACCOUNT/EMAIL                                        mail, beside the inbox
 //   compose/MAILTO                                               a new message
 //   contacts/PLACE[/BOOK/CARD]                                   an address book or a group, and a contact
-//   settings, or the id of another screen                        the settings; "connect" is an older name of "setup"
+//   settings, or the id of another screen                        the settings
 
 import { hooks, request, session, setSession } from "../lib/api.js";
 import { button, errorNotice, row, showError, spinner } from "../lib/components.js";

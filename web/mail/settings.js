@@ -69,7 +69,7 @@ export async function open(frame, signal) {
   frame.fill([h("a", { class: "back", href: lastRoutes.mail }, t("Back to mail")), links],
     h("div", { class: "settings" }, h("div", { class: "settings-head" }, frame.menuButton, t("Settings")), content));
   return { show([id, ...path]) {
-    const screen = groups.flatMap(group => group.screens).find(other => other.id === (id === "connect" ? "setup" : id)) ?? generalScreen;
+    const screen = groups.flatMap(group => group.screens).find(other => other.id === id) ?? generalScreen;
     leaving.abort();
     leaving = new AbortController();
     document.querySelectorAll("dialog").forEach(dialog => dialog.close());

@@ -242,12 +242,6 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
         {"merlion_mailboxes", "Mailboxes in the cluster", &h->store.mailboxes, false},
         {"merlion_messages", "Messages in the cluster's mailboxes", &h->store.messages, false},
         {"merlion_state_bytes", "Size of the metadata store, which excludes message bodies", &h->store.used, false},
-        {"merlion_store_map_used_bytes", "Deprecated: the same as merlion_state_bytes", &h->store.used, false},
-        {"merlion_store_map_size_bytes",
-         "Deprecated: address space of the metadata store. It exceeds the disk, so alert on merlion_state_full instead",
-         &h->store.map, false},
-        {"merlion_raft_oldest_write_ms", "Deprecated: merlion_raft_oldest_write_seconds in milliseconds",
-         &h->now.oldest_write_ms, false},
     };
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         (numbers[i].counter ? metrics_counter_read : metrics_gauge)(m, numbers[i].name, numbers[i].help, NULL,

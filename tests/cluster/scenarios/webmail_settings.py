@@ -111,7 +111,7 @@ def one_page(w, page):
     page.select("Time format", "24 hours")
     expect(lambda: stored(w).get("hourCycle"), "h23", "the time format")
     page.audit("settings-calendar")
-    page.run("location.hash = '#/connect'")
+    page.run("location.hash = '#/setup'")
     page.find("heading", "Set up a device")
     page.click("link", "Mail")
 

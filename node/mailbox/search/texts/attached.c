@@ -151,8 +151,7 @@ int attached_add(const struct attached *a, const struct body_hash *hash, struct 
     char path[PATH_ROOM];
     buf_put_u64(&b, a->mark);
     buf_put_u64(&b, 0);
-    buf_put_u32(&b, 8);
-    buf_put_u64(&b, UINT64_MAX);
+    buf_put_u32(&b, 0);
     buf_append_slice(&b, text);
     put_le64(b.base + b.start + AT_SUM, checksum64(slice_from(buf_slice(&b), AT_BITS)));
     path_of(a, hash, path);

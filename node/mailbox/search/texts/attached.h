@@ -2,7 +2,7 @@
  * and nothing else, whether they go by the index or read all.
  *
  *   DIR/texts/attached/AB/HASH   of the message with that hash: mark 8 │ checksum 8 │ octets of bits 4 │ bits │ text
- *                                The bits are the n-gram filter of releases up to 0.5.0. All are set now, so that it excludes nothing.
+ *                                Only files of earlier releases have bits, which are skipped.
  *   DIR/texts/attached/done      up to which email id all messages were looked at
  *   DIR/texts/attached/done-cold the same for those that had to be read from the bucket
  *   DIR/texts/attached/deferred  the hashes of messages among these that could not be parsed (node/mailbox/search/deferred.h)
