@@ -7,7 +7,6 @@
 #include "ctl/preview.h"
 #include "ctl/run.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -18,8 +17,6 @@
 #include <unistd.h>
 
 enum { PIPE_POLL_MS = 10 };
-
-/* ---- backup set, and saving the storage keys ---- */
 
 /* Takes the reference to args, and reports an error. The caller closes *answer_r in any case. */
 static enum ctl_exit step(const struct options *o, const char *verb, json_t *args, struct admin_answer *answer_r)
@@ -182,7 +179,7 @@ enum ctl_exit backup_set_run(const struct options *o)
     json_object_del(bucket, "drill_every");
     json_object_del(bucket, "key_to");
     enum ctl_exit code = path ? bucket_key_save(o, path, true, NULL) : CTL_OK;
-    code = code ? code : step(o, "storage backup set", json_incref(bucket), &a);
+    code = code ? code : step(o, "backup set", json_incref(bucket), &a);
     json_t *notes = json_object_get(a.data, "notes");
     code = code ? code : setting_set(o, "every", "backup.every_minutes", notes);
     code = code ? code : setting_set(o, "drill_every", "backup.drill_days", notes);
@@ -192,44 +189,4 @@ enum ctl_exit backup_set_run(const struct options *o)
     json_decref(bucket);
     admin_answer_close(&a);
     return code;
-}
-
-/* ---- directories that are named like a subcommand ---- */
-
-/* As store/backup/folder.c decides. That the directory exists is not enough: cron and systemd start commands beside /run. */
-static bool takes_backup(const char *path)
-{
-    DIR *dir = opendir(path);
-    bool is_empty = dir != NULL, is_backup = false;
-    for (const struct dirent *e; dir && (e = readdir(dir));) {
-        is_empty &= e->d_name[0] == '.';
-        is_backup |= strcmp(e->d_name, "points") == 0 || strstr(e->d_name, "backup-catalog.") == e->d_name;
-    }
-    if (dir)
-        closedir(dir);
-    return is_empty || is_backup;
-}
-
-bool backup_directory_parse(int argc, char **argv, struct options *o)
-{
-    char here[PATH_MAX], path[2 * PATH_MAX], padded[16];
-    struct err_detail ignored;
-    for (int i = 2; i < argc; i++) {
-        char *word = argv[i];
-        (void)snprintf(padded, sizeof padded, ",%s,", word);
-        if (!strstr(",run,set,restore,resume,remove,", padded) || !takes_backup(word) || !getcwd(here, sizeof here))
-            continue;
-        (void)snprintf(path, sizeof path, "%s/%s", here, word);
-        argv[i] = path;
-        const int rc = options_parse(argc, argv, o, &ignored);
-        argv[i] = word;
-        if (rc == 0 && !o->help && o->verb == admin_verb_find("backup") &&
-            strcmp(json_get_text(o->args, "folder"), path) == 0) {
-            o->warning =
-                "the subcommand's name was taken for the directory of that name; write mailctl backup run ./NAME";
-            return true;
-        }
-        options_close(o);
-    }
-    return false;
 }

@@ -13,8 +13,4 @@ enum ctl_exit key_export_run(const struct options *o);
 /* Before `backup run`: saves the storage keys in the file that --key-to names, if any. */
 int backup_key_save(struct options *o, struct err_detail *e);
 
-/* `mailctl backup run` is also how `mailctl backup FOLDER` names the directory ./run. True if the words are valid in that meaning, and
- * that directory is empty or holds a backup; `o` is then as from options_parse. */
-bool backup_directory_parse(int argc, char **argv, struct options *o);
-
 #endif

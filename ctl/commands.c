@@ -117,7 +117,6 @@ static enum ctl_exit domain_check_exit(const json_t *data)
 static const struct command commands[] = {
     {"apply", .dialog = apply_file},
     {"audit dump", .run = ctl_audit_dump},
-    {"backup", .confirm = backup_key_save},
     {"backup run", .confirm = backup_key_save},
     {"backup set", .run = backup_set_run},
     {"balancer config", .run = balancer_config_run},
@@ -137,10 +136,10 @@ static const struct command commands[] = {
     {"import", .work = import_run, .invalid_hint = "See mailctl import --help"},
     {"leader transfer", .prints_new_leader = true},
     {"mail purge", .confirm = purge_confirm},
-    {"member remove", .prints_after_wait = true},
-    {"node firewall", .run = firewall_run},
     {"migration check", .secret = source_password_read},
     {"migration start", .secret = source_password_read},
+    {"node firewall", .run = firewall_run},
+    {"node remove", .prints_after_wait = true},
     {"settings revert", .epilogue = setting_epilogue},
     {"settings set", .secret = setting_value_read, .confirm = setting_confirm, .epilogue = setting_epilogue},
     {"sieve check", .run = ctl_sieve_check},
@@ -172,5 +171,5 @@ const struct command *command_of(const struct options *o)
 
 bool command_is_about_backup(const struct options *o)
 {
-    return strstr(o->verb->name, "backup") || json_object_get(o->args, "folder");
+    return strstr(o->verb->name, "backup");
 }

@@ -3,7 +3,7 @@
 #include "base/split.h"
 #include "ctl/help.h"
 #include "ctl/options.h"
-#include "ctl/spellings.h"
+#include "protocol/admin/codec.h"
 
 static void offer(struct slice word, const char *begun, struct buf *out)
 {
@@ -15,16 +15,16 @@ static void offer(struct slice word, const char *begun, struct buf *out)
     buf_append_byte(out, '\n');
 }
 
-/* group "": the first words of all verbs; else the next ones of a group's. `others`: in their other spellings. */
-static void verbs_offer(const char *group, const char *begun, bool others, struct buf *out)
+/* group "": the first words of all verbs; else the next ones of a group's. */
+static void verbs_offer(const char *group, const char *begun, struct buf *out)
 {
     struct slice before = {0};
     size_t n = strlen(group);
 
     for (size_t i = 0; i < admin_verb_n; i++) {
-        const char *name = others ? admin_verbs[i].name : spelling_listed(&admin_verbs[i]);
+        const char *name = admin_verbs[i].name;
         struct slice rest = slice_from(slice_str(name), n ? n + 1 : 0), word = slice_word(&rest);
-        if (!name || (n > 0 && (strncmp(name, group, n) != 0 || name[n] != ' ')) || slice_eq(word, before))
+        if ((n > 0 && (strncmp(name, group, n) != 0 || name[n] != ' ')) || slice_eq(word, before))
             continue;
         offer(word, begun, out);
         before = word;
@@ -42,13 +42,18 @@ static void choices_offer(const struct admin_arg *a, const char *begun, struct b
 }
 
 /* They stand in the usage, as "[--quota". */
-static void options_offer(const struct admin_verb *verb, const char *begun, struct buf *out)
+void complete_options(const struct admin_verb *verb, const char *begun, struct buf *out)
 {
     struct buf usage = {0};
 
-    help_usage(verb, verb->name, &usage);
+    if (verb)
+        help_usage(verb, &usage);
     buf_append_str(&usage, " --json --timeout --socket --help");
-    buf_append_str(&usage, verb->preview ? " --time-zone --preview" : " --time-zone");
+    buf_append_str(&usage, verb ? " --time-zone" : " --time-zone --server --version");
+    if (verb && admin_verb_arg(verb, "dry_run")) /* its usage has --preview */
+        buf_append_str(&usage, " --dry-run");
+    else if (verb && verb->preview)
+        buf_append_str(&usage, " --preview --dry-run");
     for (struct slice rest = buf_slice(&usage); rest.n > 0;) {
         size_t n = 0;
         while (n < rest.n && (rest.p[n] == '-' || (rest.p[n] >= 'a' && rest.p[n] <= 'z')))
@@ -58,18 +63,6 @@ static void options_offer(const struct admin_verb *verb, const char *begun, stru
         rest = slice_from(rest, n + 1);
     }
     buf_close(&usage);
-}
-
-static const struct admin_arg *arg_of_option(const struct admin_verb *verb, const char *word)
-{
-    char option[64];
-
-    for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
-        option_name(a->name, option, sizeof(option));
-        if (strcmp(option, word) == 0)
-            return a;
-    }
-    return NULL;
 }
 
 static const struct admin_arg *arg_next(const struct options *o)
@@ -88,13 +81,11 @@ void complete_write(int argc, char **argv, struct buf *out)
     bool waits_for_value = options_parse(argc > 1 ? argc - 1 : 1, argv, &o, &ignored) != 0;
 
     if (!o.verb && !waits_for_value) {
-        verbs_offer(o.name, begun, false, out);
-        if (buf_len(out) == 0)
-            verbs_offer(o.name, begun, true, out);
+        verbs_offer(o.name, begun, out);
     } else if (o.verb && begun[0] == '-' && !waits_for_value) {
-        options_offer(o.verb, begun, out);
+        complete_options(o.verb, begun, out);
     } else if (o.verb) {
-        const struct admin_arg *a = waits_for_value ? arg_of_option(o.verb, argv[argc - 2]) : arg_next(&o);
+        const struct admin_arg *a = waits_for_value ? option_arg(o.verb, argv[argc - 2]) : arg_next(&o);
         if (a)
             choices_offer(a, begun, out);
     }

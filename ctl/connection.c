@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "ctl/remote.h"
+#include "protocol/admin/former_names.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -141,12 +142,9 @@ static const char *path_arg_identity(const char *verb, const json_t *args, char 
     return NULL;
 }
 
-int connection_ask(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
-                   struct err_detail *detail)
+static int socket_ask(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+                      struct err_detail *detail)
 {
-    if (c->remote)
-        return remote_ask(c, verb, args, answer_r, detail);
-
     struct buf line = {0};
     char path_id[PATH_IDENTITY_MAX];
     int rv = admin_request_write(verb, args, login_name(), path_arg_identity(verb, args, path_id), &line);
@@ -159,6 +157,25 @@ int connection_ask(struct connection *c, const char *verb, json_t *args, struct 
         mem_wipe(line.base, line.cap); /* it may hold a password */
     buf_close(&line);
     return rv ? rv : connection_answer(c, answer_r, detail);
+}
+
+/* How maild 0.8.0 refuses a name, before it does anything. The second text is for `backup set`. */
+static bool is_unknown(const struct admin_answer *a)
+{
+    return a->kind == ADMIN_ERROR && (slice_istarts(slice_str(a->text), SLICE_LITERAL("no such verb")) ||
+                                      strcmp(a->text, "only mailctl can run this command") == 0);
+}
+
+int connection_ask(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+                   struct err_detail *detail)
+{
+    if (c->remote)
+        return remote_ask(c, verb, args, answer_r, detail);
+    int rv = socket_ask(c, verb, args, answer_r, detail);
+    if (rv != 0 || !is_unknown(answer_r) || !admin_name_before(verb))
+        return rv;
+    admin_answer_close(answer_r);
+    return socket_ask(c, admin_name_before(verb), args, answer_r, detail);
 }
 
 int connection_ask_once(const struct options *o, unsigned timeout_s, const char *verb, json_t *args,

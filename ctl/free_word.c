@@ -1,13 +1,13 @@
 #include "ctl/free_word.h"
 
-#include "ctl/spellings.h"
+#include "ctl/suggest.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-enum { WORD_SIZE = 32, ABBREVIATION_MIN = 3, SHORT_MAX = 4 };
+enum { WORD_SIZE = 32, SHORT_MAX = 4 };
 
 /* What people try when they do not know the subcommands. */
 static bool is_guess(const char *word)
@@ -20,51 +20,34 @@ static bool is_guess(const char *word)
     return strstr(guesses, padded) != NULL;
 }
 
-/* Ordinary names are one letter away from some subcommands: "last", "sat", "remote", "restored". So these allow no foreign letter. */
-static bool resembles(const char *word, const char *subcommand)
-{
-    const size_t n = strlen(word);
-    const bool has_neighbors = strlen(subcommand) <= SHORT_MAX || strncmp(subcommand, "re", 2) == 0;
-
-    if (n >= ABBREVIATION_MIN && strncmp(word, subcommand, n) == 0)
-        return true;
-    return is_misspelling(word, subcommand) &&
-           (!has_neighbors || (word[0] == subcommand[0] && strspn(word, subcommand) == n));
-}
-
 /* The command whose last word resembles `word`, or NULL. */
 static const char *subcommand_find(const struct admin_verb *verb, const char *word, bool *has_any_r)
 {
     const size_t n = strlen(verb->name);
 
     *has_any_r = false;
-    for (size_t i = 0; i < 2 * admin_verb_n; i++) { /* in both spellings */
-        const char *name = i % 2 ? admin_verbs[i / 2].name : spelling_chosen(&admin_verbs[i / 2]);
+    for (size_t i = 0; i < admin_verb_n; i++) {
+        const char *name = admin_verbs[i].name;
         if (strncmp(name, verb->name, n) != 0 || name[n] != ' ')
             continue;
         *has_any_r = true;
-        if (resembles(word, name + n + 1))
+        const char *last = name + n + 1;
+        const bool is_other_word = strlen(last) <= SHORT_MAX && word[strspn(word, last)]; /* "jump" for "dump" */
+        if (!is_other_word && suggest_resembles(slice_str(word), slice_str(last)))
             return name;
     }
     return NULL;
 }
 
 /* A backup writes all mail and keys into a new directory of that name. */
-static int path_check(const struct admin_verb *verb, const char *path, const char *word, struct err_detail *detail)
+static int path_check(const char *path, const char *word, struct err_detail *detail)
 {
     struct stat st;
-    bool is_group;
-    const char *meant = subcommand_find(verb, word, &is_group);
 
-    if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
-        return 0;
-    if (is_group && !path[0])
+    if (!path[0])
         return err_set(detail, ERR_INVALID, "the directory's name is empty");
-    if (meant)
-        return err_set(detail, ERR_INVALID, "did you mean mailctl %s? For a new directory, write ./%s", meant, path);
-    if (is_group ? is_guess(word) : strcmp(word, "help") == 0)
-        return err_set(detail, ERR_INVALID,
-                       "%s is neither a subcommand nor a directory. For a new directory, write ./%s", path, path);
+    if (strcmp(word, "help") == 0 && (stat(path, &st) != 0 || !S_ISDIR(st.st_mode)))
+        return err_set(detail, ERR_INVALID, "%s is no directory. For a new one, write ./%s", path, path);
     return 0;
 }
 
@@ -93,6 +76,6 @@ int free_word_check(struct options *o, const struct admin_arg *a, const char *wo
     for (size_t i = 0; word[i]; i++)
         lower[i] = (char)tolower((unsigned char)word[i]);
     if (a->type == ADMIN_PATH)
-        return path_check(o->verb, word, lower, detail);
+        return path_check(word, lower, detail);
     return a->type == ADMIN_LIST ? term_check(o, a, word, lower, detail) : 0;
 }

@@ -1,5 +1,5 @@
-/* Commands such as `backup` and `audit` take a free word where their subcommands go. This keeps a mistyped or guessed subcommand from
- * being used as that word. */
+/* Some commands take a free word, such as the search term of `audit`. This keeps a mistyped or guessed subcommand from being used as
+ * that word. */
 #ifndef CTL_FREE_WORD_H
 #define CTL_FREE_WORD_H
 

@@ -3,7 +3,6 @@
 #include "base/split.h"
 #include "ctl/connection.h"
 #include "ctl/options.h"
-#include "ctl/spellings.h"
 #include "protocol/admin/loss.h"
 
 #include <stdio.h>
@@ -82,7 +81,7 @@ void help_item(int width, const char *term, const char *text, const char *more, 
 
 void help_line(int width, const char *command, struct buf *out)
 {
-    const struct admin_verb *verb = spelling_find(command);
+    const struct admin_verb *verb = admin_verb_find(command);
 
     ENSURE(verb);
     help_item(width, command, verb->summary, "", out);
@@ -104,46 +103,43 @@ void help_options(struct buf *out)
                   "(default: the setting time_zone)\n"
                   "  --preview           where a command supports it: show what it would do, or what it would "
                   "destroy and whom it would lock out, and change nothing\n"
+                  "  --dry-run           the same as --preview\n"
                   "  --yes, -y           do not ask for confirmation\n"
                   "  --help, -h          show help for the command, with examples\n"
                   "  --version           print mailctl's version\n"),
               out);
 }
 
-/* Lists the group's commands by the names that the help teaches, or else the chosen forms of its other spellings. */
 bool help_group(const char *group, struct buf *out)
 {
     const size_t n = strlen(group), start = buf_len(out);
 
-    for (int others = 0; others < 2 && buf_len(out) == start; others++)
-        for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
-            const char *name = others ? v->name : spelling_listed(v);
-            if (!name || strncmp(name, group, n) != 0 || name[n] != ' ')
-                continue;
-            if (buf_len(out) == start)
-                buf_printf(out, others ? "The subcommands of %s are other spellings of:\n" : "Subcommands of %s:\n",
-                           group);
-            help_line(HELP_COMMAND_WIDTH, spelling_chosen(v), out);
-        }
+    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
+        if (strncmp(v->name, group, n) != 0 || v->name[n] != ' ')
+            continue;
+        if (buf_len(out) == start)
+            buf_printf(out, "Subcommands of %s:\n", group);
+        help_line(HELP_COMMAND_WIDTH, v->name, out);
+    }
     if (buf_len(out) > start)
         buf_printf(out, "\nRun mailctl %s COMMAND --help for details and examples.\n", group);
     return buf_len(out) > start;
 }
 
-static void option_taught(const struct admin_verb *verb, const struct admin_arg *a, char *out, size_t n)
+static void option_taught(const struct admin_arg *a, char *out, size_t n)
 {
-    option_name(strcmp(a->name, "dry_run") == 0 && spelling_preview_is_dry_run(verb) ? "preview" : a->name, out, n);
+    option_name(strcmp(a->name, "dry_run") == 0 ? "preview" : a->name, out, n);
 }
 
-void help_usage(const struct admin_verb *verb, const char *command, struct buf *out)
+void help_usage(const struct admin_verb *verb, struct buf *out)
 {
     char name[64], option[64];
 
-    buf_printf(out, "mailctl %s", command);
+    buf_printf(out, "mailctl %s", verb->name);
     for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
         const char *open = a->required ? "" : "[", *close = a->required ? "" : "]";
         placeholder_name(a->name, name, sizeof(name));
-        option_taught(verb, a, option, sizeof(option));
+        option_taught(a, option, sizeof(option));
         if (a->inner)
             continue;
         if (a->type == ADMIN_TOKEN)
@@ -179,7 +175,7 @@ static void arguments_write(const struct admin_verb *verb, struct buf *out)
         else if (a->positional)
             placeholder_name(a->name, name, sizeof(name));
         else
-            option_taught(verb, a, name, sizeof(name));
+            option_taught(a, name, sizeof(name));
         snprintf(choices, sizeof(choices), "; one of: %s", a->choices ? a->choices : "");
         help_item(ARGUMENT_WIDTH, name, a->help, a->choices ? choices : "", &list);
     }
@@ -217,14 +213,10 @@ void help_links_strip(const char *text, struct buf *out)
     buf_append_str(out, text);
 }
 
-void help_verb(const struct admin_verb *verb, const char *command, struct buf *out)
+void help_verb(const struct admin_verb *verb, struct buf *out)
 {
-    if (!spelling_listed(verb) && help_group(command, out)) /* `backup` is above all the name of a group */
-        buf_append_byte(out, '\n');
     buf_printf(out, "%s.\n\nUsage: ", verb->summary);
-    help_usage(verb, command, out);
-    if (strcmp(command, spelling_chosen(verb)) != 0)
-        buf_printf(out, "\nThe manual uses `mailctl %s` for this task.\n", spelling_chosen(verb));
+    help_usage(verb, out);
     struct buf about = {0};
     help_links_strip(verb->about, &about);
     admin_loss_write(verb, verb->about[0] ? "\n\n" : "", "", &about);

@@ -10,10 +10,9 @@ enum { HELP_COMMAND_WIDTH = 24 };
 
 /* Verbs of one word group ("user"); false when there is no such group. */
 bool help_group(const char *group, struct buf *out);
-/* `command` is the verb's name in either spelling (spellings.h). */
-void help_verb(const struct admin_verb *verb, const char *command, struct buf *out);
+void help_verb(const struct admin_verb *verb, struct buf *out);
 /* "mailctl user add ADDRESS [--quota QUOTA]" */
-void help_usage(const struct admin_verb *verb, const char *command, struct buf *out);
+void help_usage(const struct admin_verb *verb, struct buf *out);
 /* A list item with an existing command and its summary. */
 void help_line(int width, const char *command, struct buf *out);
 /* A list item whose text is `text` followed by `more`. The term is padded to `width`. */

@@ -2,7 +2,8 @@
 
 #include "ctl/free_word.h"
 #include "ctl/setting_pairs.h"
-#include "ctl/spellings.h"
+#include "ctl/suggest.h"
+#include "protocol/admin/codec.h"
 #include "protocol/admin/duration.h"
 #include "protocol/admin/size.h"
 
@@ -61,6 +62,18 @@ void placeholder_name(const char *arg, char *out, size_t n)
     map_name(arg, out, n, "", true);
 }
 
+const struct admin_arg *option_arg(const struct admin_verb *verb, const char *option)
+{
+    char name[64];
+
+    for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
+        option_name(a->name, name, sizeof(name));
+        if (a->type != ADMIN_PASSWORD && !a->inner && strcmp(name, option) == 0)
+            return a;
+    }
+    return NULL;
+}
+
 /* ---- options ---- */
 
 struct words {
@@ -88,10 +101,10 @@ static bool *switch_find(struct options *o, const char *name)
     const struct {
         const char *name;
         bool *value;
-    } switches[] = {{"--json", &o->json},      {"--yes", &o->yes},     {"-y", &o->yes},
-                    {"--wait", &o->wait},      {"--watch", &o->watch}, {"--password-stdin", &o->password_stdin},
-                    {"--help", &o->help},      {"-h", &o->help},       {"--version", &o->version},
-                    {"--preview", &o->preview}};
+    } switches[] = {{"--json", &o->json},       {"--yes", &o->yes},        {"-y", &o->yes},
+                    {"--wait", &o->wait},       {"--watch", &o->watch},    {"--password-stdin", &o->password_stdin},
+                    {"--help", &o->help},       {"-h", &o->help},          {"--version", &o->version},
+                    {"--preview", &o->preview}, {"--dry-run", &o->preview}};
 
     for (size_t i = 0; i < sizeof(switches) / sizeof(switches[0]); i++)
         if (strcmp(name, switches[i].name) == 0)
@@ -107,16 +120,6 @@ static json_t *path_absolute(const char *text)
     if (text[0] == '/' || !getcwd(here, sizeof(here)))
         return json_string(text);
     return json_sprintf("%s/%s", here, text);
-}
-
-bool is_misspelling(const char *text, const char *word)
-{
-    while (*text && *text == *word)
-        text++, word++;
-    if (!*text || !*word)
-        return strlen(text) + strlen(word) == 1;
-    return strcmp(text + 1, word) == 0 || strcmp(text, word + 1) == 0 || strcmp(text + 1, word + 1) == 0 ||
-           (text[0] == word[1] && text[1] == word[0] && strcmp(text + 2, word + 2) == 0);
 }
 
 static int arg_set(struct options *o, const struct admin_arg *a, const char *text, struct err_detail *detail)
@@ -167,31 +170,28 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
     return 0;
 }
 
-/* "--name VALUE" of the verb itself; what has a place may be named as well. ERR_NOTFOUND: it has no such option. */
+/* "--name VALUE" of the verb itself; what has a place may be named as well. */
 static int verb_option(struct options *o, struct words *w, const char *name, const char *after,
                        struct err_detail *detail)
 {
-    const struct admin_verb *v = o->verb;
+    const struct admin_arg *a = o->verb ? option_arg(o->verb, name) : NULL;
     const char *value = NULL;
-    char option[64];
 
-    for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {
-        option_name(a->name, option, sizeof(option));
-        if (a->type == ADMIN_PASSWORD || a->inner || strcmp(option, name) != 0)
-            continue;
-        if (a->type == ADMIN_BOOL) {
-            json_object_set_new(o->args, a->name, json_true());
-            return after ? err_set(detail, ERR_INVALID, "%s takes no value", name) : 0;
-        }
-        if (a->type != ADMIN_LIST && json_object_get(o->args, a->name))
-            return err_set(detail, ERR_INVALID, "%s may be given only once", name);
-        int rv = value_take(w, name, after, &value, detail);
-        rv = rv != 0 ? rv : arg_set(o, a, value, detail);
-        while (rv == 0 && a->variadic && !after && w->at + 1 < w->argc && w->argv[w->at + 1][0] != '-')
-            rv = arg_set(o, a, w->argv[++w->at], detail);
-        return rv;
+    if (!a) {
+        suggest_option(o, name);
+        return err_set(detail, ERR_INVALID, "unknown option %s", name);
     }
-    return ERR_NOTFOUND;
+    if (a->type == ADMIN_BOOL) {
+        json_object_set_new(o->args, a->name, json_true());
+        return after ? err_set(detail, ERR_INVALID, "%s takes no value", name) : 0;
+    }
+    if (a->type != ADMIN_LIST && json_object_get(o->args, a->name))
+        return err_set(detail, ERR_INVALID, "%s may be given only once", name);
+    int rv = value_take(w, name, after, &value, detail);
+    rv = rv != 0 ? rv : arg_set(o, a, value, detail);
+    while (rv == 0 && a->variadic && !after && w->at + 1 < w->argc && w->argv[w->at + 1][0] != '-')
+        rv = arg_set(o, a, w->argv[++w->at], detail);
+    return rv;
 }
 
 static void name_set(struct options *o, const struct words *w, unsigned n)
@@ -205,7 +205,7 @@ static void verb_look(struct options *o, const struct words *w)
 {
     for (unsigned n = w->n < 3 ? w->n : 3; n >= 1 && !o->verb; n--) {
         name_set(o, w, n);
-        o->verb = spelling_find(o->name);
+        o->verb = admin_verb_find(o->name);
     }
 }
 
@@ -226,18 +226,13 @@ static const char **remote_option_find(struct options *o, const struct words *w,
                          : strcmp(name, "--token-file") == 0 ? &o->token_file
                                                              : NULL;
     struct options so_far = {.verb = o->verb};
-    char option[64];
 
     if (value)
         verb_look(&so_far, w);
-    for (unsigned i = 0; value && so_far.verb && i < ADMIN_ARGS_MAX && so_far.verb->args[i].name; i++) {
-        option_name(so_far.verb->args[i].name, option, sizeof(option));
-        if (strcmp(option, name) == 0)
-            return NULL;
-    }
-    return value;
+    return so_far.verb && option_arg(so_far.verb, name) ? NULL : value;
 }
 
+/* ERR_NOTFOUND: the words before this option are no command. */
 static int option_take(struct options *o, struct words *w, struct err_detail *detail)
 {
     const char *word = w->argv[w->at], *equals = strchr(word, '='), *value = NULL;
@@ -246,10 +241,10 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
 
     snprintf(name, sizeof(name), "%.*s", (int)(equals ? equals - word : (long)strlen(word)), word);
     const char *after = equals ? equals + 1 : NULL;
-    bool *on = after ? NULL : switch_find(o, name);
+    bool *on = switch_find(o, name);
     if (on) {
-        *on = true;
-        return 0;
+        *on |= !after;
+        return after ? err_set(detail, ERR_INVALID, "%s takes no value", name) : 0;
     }
     if (o->help && w->n == 0 && strcmp(word, "--all") == 0) {
         o->all = true;
@@ -271,11 +266,11 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
         return 0;
     }
     verb_look(o, w);
-    int rv = o->verb ? verb_option(o, w, name, after, detail) : ERR_NOTFOUND;
-    const bool means_preview = o->verb && o->verb->preview && strcmp(name, "--dry-run") == 0;
-    return rv == ERR_NOTFOUND
-               ? err_set(detail, ERR_INVALID, "unknown option %s%s", name, means_preview ? "; use --preview" : "")
-               : rv;
+    if (o->verb || w->n == 0)
+        return verb_option(o, w, name, after, detail);
+    name_set(o, w, 2);
+    suggest_command(o, w->word, w->n, name);
+    return ERR_NOTFOUND;
 }
 
 /* ---- words ---- */
@@ -316,7 +311,10 @@ static int positionals_take(struct options *o, const struct words *w, unsigned a
         if (at < w->n && strcmp(v->name, "settings set") == 0 && strcmp(a->name, "value") == 0)
             return words_join(o, a, w, at - 1, detail);
     }
-    return at < w->n ? err_set(detail, ERR_INVALID, "unexpected argument: %s", w->word[at]) : 0;
+    if (at >= w->n)
+        return 0;
+    suggest_command(o, w->word, w->n, NULL);
+    return err_set(detail, ERR_INVALID, "unexpected argument: %s", w->word[at]);
 }
 
 /* What is wrong with the words before it is told in JSON, too. */
@@ -340,7 +338,7 @@ int options_parse(int argc, char **argv, struct options *o, struct err_detail *d
         } else if (!only_words && argv[w.at][0] == '-' && argv[w.at][1]) {
             int rv = option_take(o, &w, detail);
             if (rv != 0)
-                return rv;
+                return rv == ERR_NOTFOUND ? 0 : rv;
         } else if (w.n == sizeof(w.word) / sizeof(w.word[0])) {
             return err_set(detail, ERR_INVALID, "too many arguments");
         } else if (w.n == 0 && !only_words && strcmp(argv[w.at], "help") == 0) {
@@ -352,10 +350,11 @@ int options_parse(int argc, char **argv, struct options *o, struct err_detail *d
     verb_look(o, &w);
     if (!o->verb) {
         name_set(o, &w, o->search ? w.n : 2);
+        suggest_command(o, w.word, w.n, NULL);
         return 0;
     }
-    if (o->preview && spelling_preview_is_dry_run(o->verb)) {
-        o->preview = false;
+    if (o->preview && admin_verb_arg(o->verb, "dry_run")) {
+        o->preview = o->verb->preview != NULL;
         json_object_set_new(o->args, "dry_run", json_true());
     }
     return positionals_take(o, &w, words_count(o->name), detail);
@@ -377,7 +376,7 @@ int options_check(const struct options *o, struct err_detail *detail)
     if (o->watch && strcmp(v->name, "status") != 0)
         return err_set(detail, ERR_INVALID, "--watch is only valid with status");
     if (o->preview && !v->preview)
-        return err_set(detail, ERR_INVALID, "this command does not support --preview");
+        return err_set(detail, ERR_INVALID, "this command does not support --preview or --dry-run");
     if (o->wait && !v->wait)
         return err_set(detail, ERR_INVALID, "%s does not support --wait", o->name);
     for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {

@@ -27,11 +27,12 @@ struct options {
     bool json, yes, password_stdin, wait, watch, preview, help, version;
     bool search, all; /* `mailctl help`, which searches if the words are no command; its --all */
     unsigned timeout_s;
-    char name[64];                 /* the command as it was spelled; when verb is NULL, the words given */
+    char name[64];                 /* the verb's name; when verb is NULL, the words given */
     const struct admin_verb *verb; /* NULL: none, or only the first word of one */
     json_t *args;                  /* without passwords */
     json_t *pairs;                 /* of settings set NAME=VALUE...: the arguments of each; otherwise NULL */
     const char *warning;           /* about a doubtful form that was used, or NULL */
+    char hint[256];                /* after a typing error: what was probably meant; otherwise empty */
 };
 
 /* 0, or ERR_INVALID with detail. o points into argv; options_close in either case. */
@@ -40,11 +41,10 @@ void options_close(struct options *o);
 /* Required arguments that are still missing: ERR_INVALID with detail. Passwords do not count. */
 int options_check(const struct options *o, struct err_detail *detail);
 
-/* One character was added, left out or replaced, or two neighbors were swapped. */
-bool is_misspelling(const char *text, const char *word);
-
 /* "--catch-all" for "catch_all", "ADDRESS" for "address". */
 void option_name(const char *arg, char *out, size_t n);
 void placeholder_name(const char *arg, char *out, size_t n);
+/* The argument that an option such as "--catch-all" sets, or NULL. */
+const struct admin_arg *option_arg(const struct admin_verb *verb, const char *option);
 
 #endif

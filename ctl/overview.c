@@ -3,7 +3,6 @@
 #include "base/split.h"
 #include "ctl/help.h"
 #include "ctl/search.h"
-#include "ctl/spellings.h"
 
 #include <stdio.h>
 
@@ -63,11 +62,10 @@ void overview_all(struct buf *out)
     for (const struct section *s = sections; s < sections + SECTIONS; s++) {
         buf_printf(out, "\n%s:\n", s->heading);
         for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++)
-            if (spelling_listed(v) && section_of(spelling_listed(v)) == s)
-                help_line(HELP_COMMAND_WIDTH, spelling_listed(v), out);
+            if (section_of(v->name) == s)
+                help_line(HELP_COMMAND_WIDTH, v->name, out);
     }
-    buf_append_str(out, "\nRun mailctl COMMAND --help for details and examples. For other spellings of\n"
-                        "these commands, run mailctl help spellings.\n\n");
+    buf_append_str(out, "\nRun mailctl COMMAND --help for details and examples.\n\n");
     help_options(out);
     buf_append_str(out, "\nExit status:\n"
                         "  0  success\n"
@@ -76,17 +74,4 @@ void overview_all(struct buf *out)
                         "  3  not found\n"
                         "  4  unavailable: maild is not running, or no leader or quorum; try again\n"
                         "  5  refused: not permitted, already exists, or you answered no\n");
-}
-
-void overview_spellings(struct buf *out)
-{
-    enum { WIDTH = 28 };
-
-    buf_append_str(out, "Other spellings, which keep working, and the form that the manual uses:\n");
-    for (const struct spelling *s = spellings; s->other; s++)
-        help_item(WIDTH, s->other, s->chosen, "", out);
-    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++)
-        if (spelling_preview_is_dry_run(v))
-            buf_printf(out, "  %s %-*s  %s --preview\n", v->name, WIDTH - 1 - (int)strlen(v->name), "--dry-run",
-                       spelling_chosen(v));
 }

@@ -6,9 +6,7 @@
 
 /* mailctl --help: the everyday commands and the topics, in at most 45 lines of 80 columns. */
 void overview_short(struct buf *out);
-/* mailctl help --all: every command in its chosen spelling, the common options and the exit statuses. */
+/* mailctl help --all: every command, the common options and the exit statuses. */
 void overview_all(struct buf *out);
-/* mailctl help spellings */
-void overview_spellings(struct buf *out);
 
 #endif

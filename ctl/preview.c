@@ -174,6 +174,22 @@ void preview_print_whole(const json_t *preview)
     buf_close(&out);
 }
 
+int preview_effects_add(const struct options *o, json_t *data, struct err_detail *e)
+{
+    struct admin_answer answer = {0};
+    struct options real = *o;
+
+    real.args = json_copy(o->args);
+    json_object_del(real.args, "dry_run");
+    int rc = preview_ask(&real, &answer, e);
+    if (rc == 0 && answer.kind == ADMIN_ERROR)
+        rc = err_set(e, answer.code, "%s", answer.text);
+    json_object_update_missing(data, answer.data);
+    json_decref(real.args);
+    admin_answer_close(&answer);
+    return rc;
+}
+
 enum ctl_exit preview_show(const struct options *o)
 {
     struct admin_answer answer;

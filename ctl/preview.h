@@ -20,7 +20,9 @@ int preview_question(const struct options *o, const char *question, struct err_d
 /* Shows the command's preview if that is wanted, then asks `question`. With question NULL, it asks only if the preview warns of
  * something. Returns 0 to go ahead, or an error with the reason in e. */
 int preview_confirm(const struct options *o, const char *question, struct err_detail *e);
-/* --preview */
+/* --preview of a command that also has the argument `dry_run`: adds the preview's effects to the result of that run. */
+int preview_effects_add(const struct options *o, json_t *data, struct err_detail *e);
+/* --preview of any other command. */
 enum ctl_exit preview_show(const struct options *o);
 
 #endif

@@ -5,7 +5,6 @@
 #include "base/mem.h"
 #include "base/split.h"
 #include "base/url_password.h"
-#include "ctl/backup.h"
 #include "ctl/bucket_secret.h"
 #include "ctl/commands.h"
 #include "ctl/complete.h"
@@ -130,10 +129,12 @@ static enum ctl_exit usage(const struct options *o, const char *error)
 {
     struct buf hint = {0};
 
-    if (o->verb)
+    if (o->hint[0])
+        buf_printf(&hint, "%s\n", o->hint);
+    if (o->verb) {
         buf_append_str(&hint, "Usage: ");
-    if (o->verb)
-        help_usage(o->verb, o->name, &hint);
+        help_usage(o->verb, &hint);
+    }
     buf_printf(&hint, "See mailctl %s%s--help", o->verb ? o->name : "", o->verb ? " " : "");
     buf_append_byte(&hint, '\0');
     enum ctl_exit code = fail(o, ERR_INVALID, error, (const char *)buf_slice(&hint).p);
@@ -148,7 +149,10 @@ static enum ctl_exit nothing_found(const struct options *o)
 
     (void)snprintf(error, sizeof(error),
                    o->search ? "no command, setting or manual page matches: %s" : "no such command: %s", o->name);
-    search_suggest(o->name, &hint);
+    if (o->hint[0] && !o->search)
+        buf_append_str(&hint, o->hint);
+    else
+        search_suggest(o->name, &hint);
     buf_append_byte(&hint, '\0');
     enum ctl_exit code = fail(o, ERR_INVALID, error, (const char *)buf_slice(&hint).p);
     buf_close(&hint);
@@ -160,14 +164,12 @@ static enum ctl_exit help(const struct options *o)
     struct buf out = {0};
 
     if (o->verb)
-        help_verb(o->verb, o->name, &out);
+        help_verb(o->verb, &out);
     else if (o->name[0] == '\0')
         (o->all ? overview_all : overview_short)(&out);
-    else if (strcmp(o->name, "spellings") == 0)
-        overview_spellings(&out);
     else
         help_group(o->name, &out);
-    if (o->search && (buf_len(&out) == 0 || search_is_topic(o->name))) /* `restore` is a command and a topic */
+    if (o->search && (buf_len(&out) == 0 || search_is_topic(o->name))) /* `undelete` is a command and a topic */
         search_write(o->name, &out);
     if (buf_len(&out) == 0)
         return nothing_found(o);
@@ -188,9 +190,11 @@ static enum ctl_exit no_verb(const struct options *o)
     snprintf(group, sizeof(group), "%.*s", (int)strcspn(o->name, " "), o->name);
     bool is_whole = help_group(o->name, &out), is_group = is_whole || help_group(group, &out);
     snprintf(error, sizeof(error), is_whole ? "%s requires a subcommand" : "no such command: %s", o->name);
-    if (!is_group || o->json)
+    if (!is_group || o->json) {
+        buf_close(&out);
         return usage(o, error);
-    fail(o, ERR_INVALID, error, NULL);
+    }
+    fail(o, ERR_INVALID, error, o->hint);
     print(stderr, &out);
     return CTL_USAGE;
 }
@@ -315,6 +319,8 @@ enum ctl_exit ctl_data_print(const struct options *o, const json_t *data)
         if (isatty(STDOUT_FILENO))
             qr_print(json_object_get(data, "qr"));
         show_data(o->verb, data, &out);
+        if (o->preview)
+            preview_write(data, &out);
         if (o->verb->done && !admin_is_incomplete(data))
             fill_in(o->verb->done, first_arg(o), &out);
         struct buf notes = {0};
@@ -451,6 +457,8 @@ static enum ctl_exit ask(const struct options *o)
     bool one_page = command_of(o)->limit_is_one_page && json_object_get(o->args, "limit");
     if (answered && o->verb->rows && !one_page)
         rv = rest_ask(&c, o->verb, o->args, &answer, &detail);
+    if (rv == 0 && answer.kind == ADMIN_OK && o->preview)
+        rv = preview_effects_add(o, answer.data, &detail);
     if (c.told)
         fputs("\r\033[K", stderr);
     code = rv ? fail(o, rv, detail.text, NULL) : answer_take(o, &answer);
@@ -548,7 +556,7 @@ static enum ctl_exit verb_run(struct options *o)
     rv = admin_args_check(o->verb, o->args, &detail);
     if (rv != 0)
         return usage(o, detail.text);
-    if (o->preview)
+    if (o->preview && !json_object_get(o->args, "dry_run"))
         return preview_show(o);
     rv = (command->confirm ? command->confirm : confirmed)(o, &detail);
     if (rv != 0)
@@ -587,10 +595,8 @@ enum ctl_exit ctl_run(int argc, char **argv)
     struct options o;
     struct err_detail detail;
     enum ctl_exit code;
-    int rv = backup_directory_parse(argc, argv, &o) ? 0 : options_parse(argc, argv, &o, &detail);
+    int rv = options_parse(argc, argv, &o, &detail);
 
-    if (rv == 0 && !o.help && strcmp(o.name, "backup") == 0 && json_object_size(o.args) == 0)
-        o.verb = NULL; /* lists the subcommands */
     if (rv == 0)
         rv = remote_options_choose(&o, &detail);
     if (!o.socket)

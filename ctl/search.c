@@ -2,8 +2,7 @@
 
 #include "base/split.h"
 #include "ctl/help.h"
-#include "ctl/options.h"
-#include "ctl/spellings.h"
+#include "ctl/suggest.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -28,6 +27,7 @@ static const char *const topics[] = {
     "smarthost,relayhost,routes",
     "bounce,dsn,ndr",
     "hacked,stolen,compromised,unusual",
+    "node,member",
     "failover,balancer,haproxy,keepalived,high availability,vip,virtual ip,vrrp",
     "monitoring,alert,prometheus,metrics",
     "migration,migrate,import,imapsync",
@@ -163,6 +163,24 @@ static void hits_write(const char *heading, const struct hits *h, size_t most, u
     }
 }
 
+static void commands_find(struct slice query, struct hits *h)
+{
+    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
+        const struct entry e = {v->name, v->summary, v->manual};
+        const bool has_all_settings = strcmp(v->name, "settings list") == 0;
+        hit_add(h, &e, score(&e, has_all_settings ? "" : v->about, query));
+    }
+}
+
+void search_commands(const char *query, char *hint, size_t size)
+{
+    struct hits h = {0};
+
+    commands_find(slice_str(query), &h);
+    for (size_t i = 0, at = 0; i < 3 && h.score[i] > h.score[0] * 3 / 4; i++, at = strlen(hint))
+        (void)snprintf(hint + at, size - at, "%s mailctl %s", i == 0 ? "Did you mean:" : ", or", h.entry[i].name);
+}
+
 void search_write(const char *text, struct buf *out)
 {
     const struct slice query = slice_str(text);
@@ -171,11 +189,7 @@ void search_write(const char *text, struct buf *out)
     for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
         hit_add(&direct, &answers[i], has_synonym(answers[i].page, query));
     hits_write("Use", &direct, HITS_MAX, 0, out);
-    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
-        const struct entry e = {spelling_listed(v), v->summary, v->manual};
-        if (e.name) /* the text of `settings list` has every setting */
-            hit_add(&commands, &e, score(&e, strcmp(e.name, "settings list") == 0 ? "" : v->about, query));
-    }
+    commands_find(query, &commands);
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         hit_add(&keys, &settings[i], score(&settings[i], "", query));
     for (const struct entry *page = pages; page < pages + sizeof pages / sizeof pages[0]; page++) {
@@ -208,13 +222,10 @@ void search_topics(struct buf *out)
 
 static bool suggest_among(const char *words, uint8_t separator, const char *query, struct buf *out)
 {
-    char word[64];
-
     for (struct slice rest = slice_str(words); rest.n > 0;) {
         const struct slice one = split_next(&rest, separator);
-        (void)snprintf(word, sizeof word, "%.*s", (int)one.n, (const char *)one.p);
-        if (is_misspelling(query, word)) {
-            buf_printf(out, "Did you mean: mailctl help %s", word);
+        if (suggest_resembles(slice_str(query), one)) {
+            buf_printf(out, "Did you mean: mailctl help %.*s", (int)one.n, (const char *)one.p);
             return true;
         }
     }
@@ -227,7 +238,7 @@ void search_suggest(const char *query, struct buf *out)
         if (suggest_among(topics[i], ',', query, out))
             return;
     for (size_t i = 0; i < admin_verb_n; i++)
-        if (suggest_among(spelling_listed(&admin_verbs[i]), ' ', query, out))
+        if (suggest_among(admin_verbs[i].name, ' ', query, out))
             return;
     buf_append_str(out, "Try one of the topics of mailctl --help, or see mailctl help --all");
 }

@@ -43,11 +43,11 @@ bool wait_reached(const struct admin_verb *verb, const json_t *args, const char 
 
     if (strcmp(verb->name, "cluster join") == 0)
         return is_well(member_find(status, NULL));
-    if (strcmp(verb->name, "member add") == 0 || strcmp(verb->name, "member replace") == 0)
+    if (strcmp(verb->name, "node add") == 0 || strcmp(verb->name, "node replace") == 0)
         return committed && is_well(member_find(status, name));
-    if (strcmp(verb->name, "member remove") == 0)
+    if (strcmp(verb->name, "node remove") == 0)
         return committed && (!member_find(status, name) || is_rejected(member_find(status, name)));
-    if (strcmp(verb->name, "member role") == 0) /* a spare was a standby before, and may never hear of the commit */
+    if (strcmp(verb->name, "node role") == 0) /* a spare was a standby before, and may never hear of the commit */
         return (committed || strcmp(json_get_text(args, "role"), "spare") == 0) &&
                strcmp(json_get_text(member_find(status, name), "role"), json_get_text(args, "role")) == 0;
     if (to[0])

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/url_password.h"
+#include "protocol/admin/former_names.h"
 
 #include <stdlib.h>
 
@@ -170,7 +171,7 @@ static int request_take(json_t *root, struct admin_request *r_r, struct err_deta
     if (!name || (args && !json_is_object(args)))
         return err_set(detail, ERR_PROTOCOL, "a request must have the form {\"verb\":\"…\",\"args\":{…}}");
     const struct admin_verb *previewed = admin_preview_find(name);
-    const struct admin_verb *verb = previewed ? previewed : admin_verb_find(name);
+    const struct admin_verb *verb = previewed ? previewed : admin_verb_find(admin_name_today(name));
     if (!verb)
         return err_set(detail, ERR_NOTFOUND, "no such verb: %.64s", name);
     args = args ? json_incref(args) : json_object();

@@ -35,7 +35,7 @@ bool admin_route_accepts(const struct admin_verb *verb, const struct admin_arg *
 {
     char file_option[64];
     if (!arg->inner)
-        return arg->type != ADMIN_PATH && !names_client_file(arg->name);
+        return !arg->local && arg->type != ADMIN_PATH && !names_client_file(arg->name);
     snprintf(file_option, sizeof file_option, "%s_file", arg->name);
     return strcmp(arg->name, "after") == 0 || strcmp(arg->name, "time_zone") == 0 ||
            admin_verb_arg(verb, file_option) != NULL;

@@ -15,8 +15,8 @@ const struct admin_route *admin_route_find(const char *verb);
 bool admin_method_has_body(const char *method);
 /* Is `name` a parameter of this path? */
 bool admin_path_has_parameter(const char *path, const char *name);
-/* Does the API accept this argument? Not those that name a file on the client's side, nor the inner ones other than `after` and
- * the contents of such a file. */
+/* Does the API accept this argument? Not the local ones, those that name a file on the client's side, nor the inner ones other than
+ * `after` and the contents of such a file. */
 bool admin_route_accepts(const struct admin_verb *verb, const struct admin_arg *arg);
 
 /* The request for a call with these arguments (borrowed). Appends the percent-encoded path and query, from ADMIN_ROUTE_PREFIX on,

@@ -18,13 +18,13 @@
 #define SINCE_UNTIL(which) \
     {"since", ADMIN_STRING, .time = true, .help = "only " which " since this time: an age (90s, 10m, 4h, 2d) or \"2026-12-22 15:30\""}, \
     {"until", ADMIN_STRING, .time = true, .help = "only " which " until this time, in the same format"}
-#define BACKUP_SOURCE \
-    {"source", ADMIN_STRING, .required = true, .help = "`bucket`, or a directory of this node from `mailctl backup sources`"}
+#define BACKUP_SOURCE(more) \
+    {"source", ADMIN_STRING, .help = "instead of a directory, as with --server: a source from `mailctl backup sources`" more}
 #define BACKUP_FOLDER \
     {"folder", ADMIN_PATH, .positional = true, .help = "a backup directory (default: the bucket, or else the one that is backed up regularly)"}
 #define BACKUP_POINT {"point", ADMIN_STRING, .help = "a restore point from `mailctl backup list` (default: the newest)"}
 #define BACKUP_AS_OF \
-    {"as_of", ADMIN_STRING, .time = true, \
+    {"as_of", ADMIN_STRING, .time = true, .local = true, \
      .help = "read a versioned bucket as it was at this time: an age (4h, 2d) or \"2026-12-22 15:30\""}
 /* storage_config_update (node/mailbox/objectstore/storage_config.h) reads these. */
 #define STORAGE_BUCKET_ARGS \

@@ -56,7 +56,7 @@ REPLACE(void, admin_run, const struct admin_host *host, struct admin_client *cli
     static const char allowed[] = "alias,apply,audit,calendar,domain,expire,export,junk,mail,queue,role,room,sender,"
                                   "session,settings,share,sieve,token,trace,undelete,user";
     const char *name = request->verb->name;
-    if (is_listed(name, allowed) && !is_listed(name, "domain check,domain dns,domain move,user restore")) {
+    if (is_listed(name, allowed) && !is_listed(name, "domain check,domain dns,domain move")) {
         real_admin_run(host, client, actor, request);
     } else {
         json_decref(request->args);

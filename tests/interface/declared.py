@@ -31,9 +31,7 @@ def mailctl_entries(mailctl):
         overview = output(mailctl, "--help")
     commands, options = re.split(r"\nOptions[^\n]*:\n", overview.stdout)
     yield from (f"option mailctl {name}" for term in terms(options) for name in re.findall(r"(?:^|, )(-[a-z-]+)", term))
-    others = terms(output(mailctl, "help", "spellings").stdout)
-    yield from (f"option mailctl {other}" for other in others if " --" in other)
-    verbs = terms(commands.split("\nRun mailctl ")[0]) + [other for other in others if " --" not in other]
+    verbs = terms(commands.split("\nRun mailctl ")[0])
     for verb, text in zip(verbs, each(lambda verb: output(mailctl, *verb.split(), "--help").stdout, verbs)):
         usage = re.search(rf"(?m)^Usage: mailctl {verb}(.*)", text)[1]
         yield f"verb mailctl {verb}"

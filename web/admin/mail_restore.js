@@ -9,7 +9,7 @@ import { field, form } from "../lib/forms.js";
 import { consoleNotes } from "./shared.js";
 
 /**
- * @param {Api.Row<"backup points", "points">} point its name is a time such as 20261218T030000Z
+ * @param {Api.Row<"backup list", "points">} point its name is a time such as 20261218T030000Z
  * @returns {[string, string]}
  */
 function pointOption({ point, damaged }) {
@@ -18,7 +18,7 @@ function pointOption({ point, damaged }) {
 }
 
 /**
- * @param {Api.Result<"user restore">} result
+ * @param {Api.Result<"backup restore">} result
  * @returns {import("../lib/dom.js").Content}
  */
 function outcome(result) {
@@ -31,13 +31,13 @@ function outcome(result) {
 }
 
 /**
- * @param {Api.Args<"user restore">} args the user and the source
+ * @param {Api.Args<"backup restore">} args the user and the source
  * @param {AbortSignal} signal
  * @param {() => void} close
  * @returns {Promise<import("../lib/dom.js").Content>}
  */
 async function restoreForm(args, signal, close) {
-  const { points } = await call("backup points", { source: args.source });
+  const { points } = await call("backup list", { source: args.source });
   const status = h("div", { class: "stack", role: "status" });
   const onProgress = (/** @type {Api.Progress} */ { what = "restoring", bodies, bytes: size = 0 }) => fill(status, h("progress", { "aria-label": "Restore" }),
     h("p", { class: "help" }, `${what[0].toUpperCase()}${what.slice(1)}: ${bodies ? `${count(bodies, "message")}, ` : ""}${bytes(size)}`));
@@ -54,7 +54,7 @@ async function restoreForm(args, signal, close) {
     async onSubmit(values) {
       onProgress({ what: "starting", bytes: 0 });
       try {
-        fill(status, outcome(await call("user restore", { ...args, ...values }, { onProgress, signal })));
+        fill(status, outcome(await call("backup restore", { ...args, ...values }, { onProgress, signal })));
         status.scrollIntoView({ block: "nearest" });
       } catch (error) {
         fill(status);

@@ -151,7 +151,7 @@ function sharesCard(address) {
  */
 function copiesCard(address) {
   return actionsCard("Restore or download", [
-    can("user restore") && ["Bring back folders that are lost.", button("Restore from a backup", () => restoreMail(address), { small: true })],
+    can("backup restore") && ["Bring back folders that are lost.", button("Restore from a backup", () => restoreMail(address), { small: true })],
     can("user download") && ["Save all mail as a ZIP archive.", button("Download mail", () => downloadMail(address), { small: true })],
   ]);
 }

@@ -5,6 +5,7 @@
 #include "node/admin/audit/steps.h"
 #include "node/admin/common/moment.h"
 #include "node/core/trace/audit_event.h"
+#include "protocol/admin/former_names.h"
 
 enum { WAIT_MS = 20000, QUERIES = 0x6175 /* one thread for all */ };
 
@@ -17,18 +18,29 @@ struct audit_flow {
     json_t *answer; /* NULL: the store cannot be read */
 };
 
-/* The commands that have these words in their name, such as "purge" or "mail purge". */
+static bool has_words(const char *name, struct slice words)
+{
+    for (struct slice rest = slice_str(name); rest.n > 0; rest = slice_from(rest, slice_find(rest, ' ') + 1))
+        if (slice_istarts(rest, words) && (rest.n == words.n || rest.p[words.n] == ' '))
+            return true;
+    return false;
+}
+
+static void command_add(struct keys *keys, const char *name)
+{
+    keys_add(keys, note_key_by_command());
+    keys_add(keys, note_key_text(NOTE_COMMAND, slice_str(name)));
+}
+
+/* The commands that have these words in their name, such as "purge" or "mail purge". Older records have former names. */
 static void commands_add(struct keys *keys, struct slice words)
 {
-    for (size_t i = 0; i < admin_verb_n; i++) {
-        struct slice name = slice_str(admin_verbs[i].name);
-        for (struct slice rest = name; rest.n > 0; rest = slice_from(rest, slice_find(rest, ' ') + 1)) {
-            if (!slice_istarts(rest, words) || (rest.n > words.n && rest.p[words.n] != ' '))
-                continue;
-            keys_add(keys, note_key_by_command());
-            keys_add(keys, note_key_text(NOTE_COMMAND, name));
-        }
-    }
+    for (size_t i = 0; i < admin_verb_n; i++)
+        if (has_words(admin_verbs[i].name, words))
+            command_add(keys, admin_verbs[i].name);
+    for (const struct admin_former_name *f = admin_former_names; f->name; f++)
+        if (has_words(f->name, words) || has_words(f->former, words))
+            command_add(keys, f->former);
 }
 
 static void term_add(struct audit_flow *f, struct slice word)

@@ -167,7 +167,7 @@ static void zones_note(struct admin_call *c, json_t *data, const char *role)
 
 static bool is_removal(const struct admin_call *c)
 {
-    return strcmp(c->request.verb->name, "member remove") == 0;
+    return strcmp(c->request.verb->name, "node remove") == 0;
 }
 
 static void renewal_note(struct admin_call *c, json_t *data)
@@ -400,7 +400,7 @@ static void invite(struct admin_call *c);
 
 static bool is_replacement(const struct admin_call *c)
 {
-    return strcmp(c->request.verb->name, "member replace") == 0;
+    return strcmp(c->request.verb->name, "node replace") == 0;
 }
 
 static const struct member_status *member_named(struct admin_call *c, const char *name)
@@ -713,8 +713,8 @@ ADMIN_OPERATION(status, 40, status_synced,
     .route = {"GET", "/cluster", "{" STATUS_FIELDS ", notices:[{code, nodes:[string], aliases?:[string], text}]}"},
     .access = {.roles = AUDITOR})
 
-ADMIN_OPERATION(member_list, 80, status_synced,
-    .name = "member list",
+ADMIN_OPERATION(node_list, 80, status_synced,
+    .name = "node list",
     .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
     .summary = "List the nodes with their addresses",
@@ -731,8 +731,8 @@ ADMIN_OPERATION(member_list, 80, status_synced,
     .route = {"GET", "/members", "{" STATUS_FIELDS "}"},
     .access = {.roles = AUDITOR})
 
-ADMIN_OPERATION(member_add, 90, member_add,
-    .name = "member add",
+ADMIN_OPERATION(node_add, 90, member_add,
+    .name = "node add",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Invite a new node and print its join token",
@@ -753,8 +753,8 @@ ADMIN_OPERATION(member_add, 90, member_add,
     .route = {"POST", "/members", INVITATION_RESULT},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(member_remove, 100, member_remove,
-    .name = "member remove",
+ADMIN_OPERATION(node_remove, 100, member_remove,
+    .name = "node remove",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Permanently remove a node from the cluster",
@@ -783,8 +783,8 @@ ADMIN_OPERATION(member_remove, 100, member_remove,
     .route = {"DELETE", "/members/{name}", "{name, reconfiguring?:bool, notes?:[string]}"},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(member_replace, 110, member_replace,
-    .name = "member replace",
+ADMIN_OPERATION(node_replace, 110, member_replace,
+    .name = "node replace",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Replace a failed node with a new machine",
@@ -811,8 +811,8 @@ ADMIN_OPERATION(member_replace, 110, member_replace,
     .route = {"POST", "/members/{old}/replace", INVITATION_RESULT},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(member_readdress, 120, member_readdress,
-    .name = "member readdress",
+ADMIN_OPERATION(node_readdress, 120, member_readdress,
+    .name = "node readdress",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Change a node's peer address",
@@ -827,8 +827,8 @@ ADMIN_OPERATION(member_readdress, 120, member_readdress,
     .route = {"PUT", "/members/{name}/address", "{name, address, notes?:[string]}"},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(member_role, 130, member_role,
-    .name = "member role",
+ADMIN_OPERATION(node_role, 130, member_role,
+    .name = "node role",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Make a node a voter, standby or spare",

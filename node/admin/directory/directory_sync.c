@@ -321,11 +321,11 @@ ADMIN_OPERATION(directory_sync, 830, directory_sync,
              "A local account that can log in is adopted by the entry that has its address. Use `--adopt` for a locked "
              "local account, a local alias, or the account of an entry that was deleted and created again.",
     .manual = "guide/directory.md",
-    .examples = "mailctl directory sync example.org --dry-run\n"
+    .examples = "mailctl directory sync example.org --preview\n"
                 "mailctl directory sync example.org --allow-removals 120\n"
                 "mailctl directory sync example.org --adopt ann@example.org\n",
     .args = {{"domain", ADMIN_STRING, REQUIRED, .help = "a domain that has a directory"},
-             {"dry_run", ADMIN_BOOL, .help = "list the changes, including held removals, without making them; --preview shows only who would be locked out"},
+             {"dry_run", ADMIN_BOOL, .help = "list the changes, including held removals, without making them"},
              {"allow_removals", ADMIN_COUNT, .help = "confirm up to this many removals of users, aliases and list members"},
              {"adopt", ADMIN_LIST, .variadic = true, .idn = true,
               .help = "hand these users or aliases to the entries that have their addresses; the domain stands for all"},

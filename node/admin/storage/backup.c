@@ -172,7 +172,9 @@ static void run_synced(struct admin_call *c)
 
 static void read_begin(struct admin_call *c)
 {
-    if (c->request.verb->rows)
+    if (admin_arg_given(&c->request, "source"))
+        flow_begin_at_source(c, list_work);
+    else if (c->request.verb->rows)
         flow_begin(c, list_work, NULL);
     else
         flow_begin(c, verify_work, admin_backup_result_record);
@@ -187,29 +189,10 @@ static void list_or_verify(struct admin_call *c)
         admin_synced_if_possible(c, read_begin);
 }
 
-static void points(struct admin_call *c)
-{
-    flow_begin_at_source(c, list_work);
-}
-
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-#define BACKUP_RUN_ARGS \
-    {"full", ADMIN_BOOL, .help = "write all mail again, instead of only what is new"}, \
-    {"verify", ADMIN_BOOL, .help = "first read and check the whole backup"}
-#define BACKUP_DIRECTORY_ARGS \
-    {"keep", ADMIN_COUNT, .help = "keep only this many of the directory's newest restore points (default: all)"}, \
-    {"key_to", ADMIN_STRING, .help = "first save the storage keys in this new file, which only its owner can read; implies --encrypt"}, \
-    {"encrypt", ADMIN_BOOL, .help = "encrypt a directory that is unencrypted so far, with keys that are already saved"}, \
-    {"plain", ADMIN_BOOL, .help = "leave the directory unencrypted: anyone who can read it can read all mail and secrets"}, \
-    {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets from the directory, from now on"}
-#define BACKUP_RUN_COLUMNS(state) \
-    {{"point", "POINT", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER}, {"added", "NEW", ADMIN_NUMBER}, \
-     {"added_bytes", "WRITTEN", ADMIN_BYTES}, {"state_bytes", state, ADMIN_BYTES}, {"lost", "LOST", ADMIN_NUMBER}, \
-     {"removed", "POINTS REMOVED", ADMIN_NUMBER}}
 #define BACKUP_POINT_COLUMNS {"point", "POINT", ADMIN_TEXT}, {"messages", "MESSAGES", ADMIN_NUMBER}
-#define BACKUP_STATE_COLUMNS {"lost", "LOST", ADMIN_NUMBER}, {"damaged", "DAMAGED", ADMIN_TEXT}
 
 /* Result: {point, messages, added, added_bytes, state_bytes, lost, removed}, and with --drill {drill, failed_drills}. */
 ADMIN_OPERATION(backup_run, 1252, run_synced,
@@ -233,27 +216,22 @@ ADMIN_OPERATION(backup_run, 1252, run_synced,
              "--plain. Encrypting copies all mail again, and then moves the earlier restore points to its subdirectory before-encryption.",
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl backup run --drill\nmailctl backup run /var/lib/merlion-backup --keep 14 --key-to /root/storage.key\n",
-    .args = {BACKUP_FOLDER, BACKUP_RUN_ARGS, BACKUP_DIRECTORY_ARGS,
+    .args = {BACKUP_FOLDER,
+             {"full", ADMIN_BOOL, .help = "write all mail again, instead of only what is new"},
+             {"verify", ADMIN_BOOL, .help = "first read and check the whole backup"},
+             {"keep", ADMIN_COUNT, .help = "keep only this many of the directory's newest restore points (default: all)"},
+             {"key_to", ADMIN_STRING, .help = "first save the storage keys in this new file, which only its owner can read; implies --encrypt"},
+             {"encrypt", ADMIN_BOOL, .help = "encrypt a directory that is unencrypted so far, with keys that are already saved"},
+             {"plain", ADMIN_BOOL, .help = "leave the directory unencrypted: anyone who can read it can read all mail and secrets"},
+             {"no_keys", ADMIN_BOOL, .help = "omit the key that decrypts the cluster's secrets from the directory, from now on"},
              {"drill", ADMIN_BOOL, .help = "then run `mailctl backup drill`; the exit status is 1 if that fails"}},
-    .columns = BACKUP_RUN_COLUMNS("METADATA"),
+    .columns = {BACKUP_POINT_COLUMNS, {"added", "NEW", ADMIN_NUMBER}, {"added_bytes", "WRITTEN", ADMIN_BYTES},
+                {"state_bytes", "METADATA", ADMIN_BYTES}, {"lost", "LOST", ADMIN_NUMBER}, {"removed", "POINTS REMOVED", ADMIN_NUMBER}},
     .destroys = "the older restore points",
     .destroys_with = "keep",
     .access = {.flags = RULE_LOCAL})
 
-ADMIN_OPERATION(backup, 1250, run_synced,
-    .name = "backup",
-    .audit = AUDIT_FIRST,
-    .zones = ZONE_NEED_NONE,
-    .summary = "Back up the whole cluster into a directory",
-    .about = "",
-    .examples = "mailctl backup /var/lib/merlion-backup --keep 14\n",
-    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"}, BACKUP_DIRECTORY_ARGS, BACKUP_RUN_ARGS},
-    .columns = BACKUP_RUN_COLUMNS("STATE"),
-    .destroys = "the older restore points",
-    .destroys_with = "keep",
-    .access = {.flags = RULE_LOCAL})
-
-/* Result: {points:[{point, messages, cold, lost, state_bytes, damaged}]}, with null where a point's manifest is corrupt. */
+/* The result has null where a point's manifest is corrupt. */
 ADMIN_OPERATION(backup_list, 1260, list_or_verify,
     .name = "backup list",
     .looks = true,
@@ -262,22 +240,10 @@ ADMIN_OPERATION(backup_list, 1260, list_or_verify,
              "needs is missing or corrupt. REFERRED TO counts the cold messages that it does not contain (`backup.cold_mail`).",
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl backup list\nmailctl backup list /var/lib/merlion-backup\nmailctl backup list --as-of 2d\n",
-    .args = {BACKUP_FOLDER, BACKUP_AS_OF},
+    .args = {BACKUP_FOLDER, BACKUP_SOURCE(""), BACKUP_AS_OF},
     .rows = "points",
-    .columns = {BACKUP_POINT_COLUMNS, {"state_bytes", "STATE", ADMIN_BYTES}, BACKUP_STATE_COLUMNS, {"cold", "REFERRED TO", ADMIN_NUMBER}},
-    .access = {.flags = RULE_LOCAL})
-
-ADMIN_OPERATION(backup_points, 1264, points,
-    .name = "backup points",
-    .barrier = BARRIER_REQUIRED,
-    .looks = true,
-    .summary = "List the restore points of one of the backup sources",
-    .about = "The form of `mailctl backup list` that the console and the API have.",
-    .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl backup points --source bucket\n",
-    .args = {BACKUP_SOURCE},
-    .rows = "points",
-    .columns = {BACKUP_POINT_COLUMNS, BACKUP_STATE_COLUMNS},
+    .columns = {BACKUP_POINT_COLUMNS, {"state_bytes", "STATE", ADMIN_BYTES}, {"lost", "LOST", ADMIN_NUMBER},
+                {"damaged", "DAMAGED", ADMIN_TEXT}, {"cold", "REFERRED TO", ADMIN_NUMBER}},
     .route = {"GET", "/backups/points",
               "{points:[{point, damaged:bool, messages:int|null, cold:int|null, state_bytes:int|null, lost:int|null}]}"},
     .access = {ADMINISTRATORS_ONLY})
@@ -295,41 +261,4 @@ ADMIN_OPERATION(backup_verify, 1270, list_or_verify,
     .examples = "mailctl backup verify\nmailctl backup verify /var/lib/merlion-backup\n",
     .args = {BACKUP_FOLDER, BACKUP_POINT},
     .columns = {BACKUP_POINT_COLUMNS, {"damaged", "DAMAGED", ADMIN_NUMBER}, {"pack", "IN FILE", ADMIN_TEXT}, {"lost", "LOST BEFORE", ADMIN_NUMBER}},
-    .access = {.flags = RULE_LOCAL})
-
-ADMIN_OPERATION(storage_backup_run, 1430, run,
-    .name = "storage backup run",
-    .barrier = BARRIER_IF_POSSIBLE,
-    .audit = AUDIT_FIRST,
-    .zones = ZONE_NEED_NONE,
-    .summary = "Back up to the bucket now",
-    .about = "",
-    .examples = "mailctl storage backup run\n",
-    .args = {BACKUP_RUN_ARGS},
-    .columns = BACKUP_RUN_COLUMNS("METADATA"),
-    .destroys = NOTHING,
-    .access = {.flags = RULE_LOCAL})
-
-ADMIN_OPERATION(storage_backup_list, 1440, read_begin,
-    .name = "storage backup list",
-    .barrier = BARRIER_IF_POSSIBLE,
-    .looks = true,
-    .summary = "List the restore points in the backup bucket",
-    .about = "",
-    .examples = "mailctl storage backup list\n",
-    .args = {BACKUP_AS_OF},
-    .rows = "points",
-    .columns = {BACKUP_POINT_COLUMNS, {"cold", "REFERRED TO", ADMIN_NUMBER}, {"state_bytes", "METADATA", ADMIN_BYTES}, BACKUP_STATE_COLUMNS},
-    .access = {.flags = RULE_LOCAL})
-
-ADMIN_OPERATION(storage_backup_verify, 1450, read_begin,
-    .name = "storage backup verify",
-    .barrier = BARRIER_IF_POSSIBLE,
-    .fails_if = "damaged lost",
-    .looks = true,
-    .summary = "Download and check a restore point in the backup bucket",
-    .about = "",
-    .examples = "mailctl storage backup verify\n",
-    .args = {BACKUP_POINT},
-    .columns = {BACKUP_POINT_COLUMNS, {"damaged", "DAMAGED", ADMIN_NUMBER}, {"lost", "LOST BEFORE", ADMIN_NUMBER}},
     .access = {.flags = RULE_LOCAL})

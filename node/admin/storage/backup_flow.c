@@ -181,8 +181,7 @@ void flow_begin(struct admin_call *c, flow_work *work, flow_report *report)
 {
     const struct admin_request *r = &c->request;
     const struct services *s = c->host->services;
-    if (admin_verb_arg(r->verb, "folder") && !admin_arg_given(r, "folder") && !admin_arg_given(r, "as_of") &&
-        !flow_has_bucket(s)) {
+    if (!admin_arg_given(r, "folder") && !admin_arg_given(r, "as_of") && !flow_has_bucket(s)) {
         struct flow *f = mem_alloc(sizeof *f);
         *f = (struct flow){.job = {.work = candidates_probe, .tick = tick, .done = candidates_probed},
                            .call = c,

@@ -33,8 +33,8 @@ struct flow {
 
 bool flow_has_bucket(const struct services *s);
 
-/* Main loop. Works on the directory in the argument `folder`, or without one on the bucket. If there is no bucket either, an operation
- * that declares `folder` gets the directory that this node backs up to regularly. Ends the call. report may be NULL. */
+/* Main loop. Works on the directory in the argument `folder`, or without one on the bucket. If there is no bucket either, it works on
+ * the directory that this node backs up to regularly. Ends the call. report may be NULL. */
 void flow_begin(struct admin_call *c, flow_work *work, flow_report *report);
 /* The same for a directory, or with NULL the bucket. `folder` must outlive the call. */
 void flow_begin_in(struct admin_call *c, const char *folder, flow_work *work, flow_report *report);

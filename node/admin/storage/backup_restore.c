@@ -251,49 +251,31 @@ static void restore_synced(struct admin_call *c)
     flow_begin(c, restore_work, NULL);
 }
 
+/* The HTTP API may only restore from a source. */
 static void restore(struct admin_call *c)
 {
-    const bool mailbox = admin_arg_given(&c->request, "mailbox");
-    if ((mailbox || admin_arg_given(&c->request, "message")) && !admin_arg_given(&c->request, "user"))
-        admin_fail(c, ERR_INVALID, "add --user ADDRESS", "--mailbox and --message require --user");
+    const struct admin_request *r = &c->request;
+    const bool has_source = admin_arg_given(r, "source");
+    if (!has_source && !c->principal.local)
+        admin_fail(c, ERR_INVALID, "see: mailctl backup sources", "source is missing");
+    else if ((has_source || admin_arg_given(r, "mailbox") || admin_arg_given(r, "message")) &&
+             !admin_arg_given(r, "user"))
+        admin_fail(c, ERR_INVALID, "add --user ADDRESS", "%s --user",
+                   has_source ? "--source requires" : "--mailbox and --message require");
     else
-        admin_synced(c, admin_arg_given(&c->request, "source") ? user_restore_synced : restore_synced);
+        admin_synced(c, has_source ? user_restore_synced : restore_synced);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-#define RESTORE_SELECTION \
-    {"mailbox", ADMIN_STRING, .help = "only this mailbox and its subfolders"}, \
-    {"message", ADMIN_STRING, .help = "only the message with this Message-ID"}, \
-    SINCE_UNTIL("messages saved to their mailbox"), \
-    {"to", ADMIN_STRING, \
-    .help = "restore into this mailbox; for a whole user, it becomes the parent of all restored mailboxes"}, \
-    BACKUP_POINT
-#define RESTORE_ARGS \
-    {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"}, \
-    RESTORE_SELECTION, \
-    {"into_new_account", ADMIN_BOOL, \
-    .help = "restore even if the address now belongs to a different account, or if --user is kept as a removed user"}, \
-    {"retained_domain", ADMIN_STRING, .idn = true, \
-    .help = "only the copy of this domain that the backup's cluster has given up; the exit status is 1 if users or mail remain unmerged"}
-#define RESTORE_FAILURES \
-    "lost over_quota_users booking_conflicts collections_left_out " \
-    "unmerged_users unmerged_messages unmerged_items unmerged_held_messages"
-#define RESTORE_COLUMNS \
-    {"restored", "RESTORED", ADMIN_NUMBER}, \
-    {"present", "THERE ALREADY", ADMIN_NUMBER}, \
-    {"repaired", "BODIES REPAIRED", ADMIN_NUMBER}, \
-    {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER}, \
-    {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}, \
-    {"over_quota_users", "USERS OVER QUOTA", ADMIN_NUMBER}
-
-/* Result: {restored, present, repaired, lost, account_made, skipped_users, over_quota_users,
- * withheld, item_count, booking_conflicts, collections_left_out, losses_file, notes}, and with --retained-domain the unmerged_* counts. */
+/* Without --source, the result also has item_count, booking_conflicts and collections_left_out, and with --retained-domain the
+ * unmerged_* counts. */
 ADMIN_OPERATION(backup_restore, 1290, restore,
     .name = "backup restore",
     .audit = AUDIT_FIRST,
-    .fails_if = RESTORE_FAILURES,
+    .fails_if = "lost over_quota_users booking_conflicts collections_left_out "
+                "unmerged_users unmerged_messages unmerged_items unmerged_held_messages",
     .summary = "Restore users, a mailbox or a message from a backup",
     .about = "Adds missing mail, calendars and contacts to the running cluster and changes nothing that exists. Messages that are already in "
              "the mailbox are not duplicated. Erased users and deleted mailboxes are recreated. During the restore, the node "
@@ -312,56 +294,34 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
              "the backup becomes a second account, which lacks later mail and has the mail that was purged since.\n\n"
              "In a versioned bucket, objects that were deleted or overwritten are read from their kept versions. If the "
              "list of restore points itself was replaced, use --as-of.\n\n"
+             "The console and the HTTP API restore with --source. That reads only a backup that the cluster has written, and adds only "
+             "mailboxes and mail to an existing --user. It fails if a message could not be restored.\n\n"
              "To restore a whole cluster, see `maild restore` in maild(8).",
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl backup restore --user ann@example.org\n"
                 "mailctl backup restore --user ann@example.org --mailbox INBOX --to Restored\n"
                 "mailctl backup restore --user ann@example.org --mailbox Projects\n"
                 "mailctl backup restore /var/lib/merlion-backup --user ann@example.org --message '<20261218.4711@example.com>'\n",
-    .args = {BACKUP_FOLDER, RESTORE_ARGS, BACKUP_AS_OF},
+    .args = {BACKUP_FOLDER,
+             BACKUP_SOURCE("; the API requires it"),
+             {"user", ADMIN_STRING, .idn = true, .help = "the user's email address (default: all users)"},
+             {"mailbox", ADMIN_STRING, .help = "only this mailbox and its subfolders"},
+             {"message", ADMIN_STRING, .help = "only the message with this Message-ID"},
+             SINCE_UNTIL("messages saved to their mailbox"),
+             {"to", ADMIN_STRING, .help = "restore into this mailbox; for a whole user, it becomes the parent of all restored mailboxes"},
+             BACKUP_POINT,
+             {"into_new_account", ADMIN_BOOL, .local = true,
+              .help = "restore even if the address now belongs to a different account, or if --user is kept as a removed user"},
+             {"retained_domain", ADMIN_STRING, .idn = true, .local = true,
+              .help = "only the copy of this domain that the backup's cluster has given up; the exit status is 1 if users or mail remain unmerged"},
+             BACKUP_AS_OF},
     .destroys = NOTHING,
     .confirm = "Without --user, this restores the mail of all users, and can re-create erased ones. Continue?",
     .unasked = "user",
-    .columns = {RESTORE_COLUMNS},
-    .access = {.flags = RULE_LOCAL})
-
-ADMIN_OPERATION(restore, 1290, restore,
-    .name = "restore",
-    .audit = AUDIT_FIRST,
-    .fails_if = RESTORE_FAILURES,
-    .summary = "Restore users, a mailbox or a message from a backup directory",
-    .about = "",
-    .examples = "mailctl restore /var/lib/merlion-backup --user ann@example.org\n",
-    .args = {{"folder", ADMIN_PATH, REQUIRED, .help = "the backup directory"}, RESTORE_ARGS},
-    .columns = {RESTORE_COLUMNS},
-    .destroys = NOTHING,
-    .access = {.flags = RULE_LOCAL})
-
-ADMIN_OPERATION(user_restore, 545, restore,
-    .name = "user restore",
-    .audit = AUDIT_FIRST,
-    .summary = "Restore an existing user's mail from one of the backup sources",
-    .about = "This is the form of `mailctl backup restore` that the console and the API have. It reads only a backup that the "
-             "cluster has written, and adds only mailboxes and mail. It never re-creates a user, and refuses the mail of "
-             "an earlier account with the same address. It fails if a message could not be restored.",
-    .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl user restore ann@example.org --source bucket --mailbox Projects\n",
-    .args = {{"user", ADMIN_STRING, REQUIRED, .idn = true, .help = "the user's email address"}, BACKUP_SOURCE, RESTORE_SELECTION},
-    .columns = {{"restored", "RESTORED", ADMIN_NUMBER}, {"present", "THERE ALREADY", ADMIN_NUMBER}},
-    .destroys = NOTHING,
+    .columns = {{"restored", "RESTORED", ADMIN_NUMBER}, {"present", "THERE ALREADY", ADMIN_NUMBER},
+                {"repaired", "BODIES REPAIRED", ADMIN_NUMBER}, {"lost", "NOT IN THE BACKUP", ADMIN_NUMBER},
+                {"skipped_users", "USERS SKIPPED", ADMIN_NUMBER}, {"over_quota_users", "USERS OVER QUOTA", ADMIN_NUMBER}},
     .route = {"POST", "/users/{user}/restore",
               "{restored:int, present:int, repaired:int, lost:int, account_made:bool, skipped_users:int, "
               "over_quota_users:int, withheld:int, losses_file:string|null}"},
     .access = {ADMINISTRATORS_ONLY})
-
-ADMIN_OPERATION(storage_backup_restore, 1460, restore,
-    .name = "storage backup restore",
-    .audit = AUDIT_FIRST,
-    .fails_if = RESTORE_FAILURES,
-    .summary = "Restore users, a mailbox or a message from the backup bucket",
-    .about = "",
-    .examples = "mailctl storage backup restore --user ann@example.org --mailbox INBOX --to Restored\n",
-    .args = {RESTORE_ARGS, BACKUP_AS_OF},
-    .columns = {RESTORE_COLUMNS},
-    .destroys = NOTHING,
-    .access = {.flags = RULE_LOCAL})

@@ -2,6 +2,7 @@
 
 #include "base/json.h"
 #include "node/admin/steps.h"
+#include "protocol/admin/routes.h"
 
 #include <unistd.h>
 
@@ -9,6 +10,12 @@
 
 void flow_begin_at_source(struct admin_call *c, flow_work *work)
 {
+    const struct admin_verb *verb = c->request.verb;
+    for (const struct admin_arg *a = verb->args; a->name; a++)
+        if (admin_arg_given(&c->request, a->name) && !admin_route_accepts(verb, a)) {
+            admin_fail(c, ERR_INVALID, "omit --source", "source cannot be combined with %s", a->name);
+            return;
+        }
     const char *source = admin_arg_string(&c->request, "source");
     const struct backup_destination d = {c->host->config->name, strcmp(source, SOURCE_BUCKET) == 0 ? NULL : source};
     json_t *record = d.folder ? backup_directory_get(c->host->services, &d) : NULL;

@@ -6,7 +6,7 @@
 #include "node/admin/storage/backup_flow.h"
 
 /* flow_begin for the backup that the argument `source` names. The call fails unless that is the bucket, or a recorded directory
- * of this node. */
+ * of this node, and unless the HTTP API would accept all arguments. */
 void flow_begin_at_source(struct admin_call *c, flow_work *work);
 
 #endif

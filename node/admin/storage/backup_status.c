@@ -168,7 +168,8 @@ static json_t *rows_of(struct store_view *v, struct trail *trail)
             continue;
         if (!slice_istarts(note_field_find(&steps[i - 1].note, NOTE_WORD).text, SLICE_LITERAL("/"))) /* no directory */
             continue;
-        if (slice_eq(command, SLICE_LITERAL("backup")) || slice_eq(command, SLICE_LITERAL("backup run")))
+        if (slice_eq(command, SLICE_LITERAL("backup")) /* in records up to 0.8.0 */ ||
+            slice_eq(command, SLICE_LITERAL("backup run")))
             json_array_append_new(rows, row_of(v, &steps[i - 1], "backup"));
         else if (slice_eq(command, SLICE_LITERAL("backup verify")))
             json_array_append_new(rows, row_of(v, &steps[i - 1], "verify"));

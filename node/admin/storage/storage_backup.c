@@ -1,4 +1,4 @@
-/* `storage backup set`, `status`, `resume` and `remove`, on the command's thread. The commands that read or write the
+/* `backup set`, `bucket`, `resume` and `remove`, on the command's thread. The commands that read or write the
  * backup itself are in backup.c and backup_restore.c. */
 #include "node/admin/storage/storage.h"
 
@@ -203,12 +203,6 @@ static int remove_work(struct storage_command *c, struct err_detail *e)
     return rc;
 }
 
-/* ctl/backup.c makes it out of other operations. */
-static void client_only(struct admin_call *c)
-{
-    admin_fail(c, ERR_INVALID, NULL, "only mailctl can run this command");
-}
-
 STORAGE_HANDLER(set_begin, admin_synced, set_work)
 STORAGE_HANDLER(status_begin, admin_synced_if_possible, status_work)
 STORAGE_HANDLER(resume_begin, admin_synced, resume_work)
@@ -220,8 +214,11 @@ STORAGE_HANDLER(remove_begin, admin_synced, remove_work)
 #define BACKUP_PLACE_COLUMNS \
     {"endpoint", "ENDPOINT", ADMIN_TEXT}, {"region", "REGION", ADMIN_TEXT}, {"bucket", "BUCKET", ADMIN_TEXT}, {"prefix", "PREFIX", ADMIN_TEXT}
 
-ADMIN_OPERATION(backup_set, 1251, client_only,
+/* mailctl turns the local arguments into other operations (ctl/backup.c). */
+ADMIN_OPERATION(backup_set, 1251, set_begin,
     .name = "backup set",
+    .audit = AUDIT_FIRST,
+    .zones = ZONE_NEED_ONE,
     .summary = "Back up the cluster to an S3-compatible bucket",
     .about = "The first call needs `--endpoint`, `--region`, `--bucket` and `--access-key`. It tests the bucket, and the "
              "leader starts the first backup. Later ones are incremental, and follow the settings `backup.every_hours`, "
@@ -230,39 +227,27 @@ ADMIN_OPERATION(backup_set, 1251, client_only,
              "The secret key is prompted for, or read from standard input. Later calls change only the options that are "
              "given.\n\n"
              "Backups are encrypted with the storage keys. Keep the file of --key-to outside the cluster: nothing can be restored "
-             "without it. The audit log has the steps: `storage backup set`, `storage key export` and `settings set`.",
+             "without it. The audit log has the steps: `backup set`, `storage key export` and `settings set`.",
     .manual = "runbooks/backup-and-restore.md",
     .examples = "mailctl backup set --endpoint https://s3.example.net --region garage --bucket backup --access-key GK5e1a90c3 "
                 "--every 15m --drill-every 30d --key-to storage.key\n"
                 "mailctl backup set --access-key GK7d09e1b4 < new-secret.txt\n",
     .args = {STORAGE_BUCKET_ARGS,
-             {"every", ADMIN_COUNT, .unit_s = 60, .help = "back up this often, such as 15m, and not only daily (`backup.every_minutes`)"},
-             {"drill_every", ADMIN_COUNT, .unit_s = 24 * 3600, .help = "run a restore drill this often, such as 30d (`backup.drill_days`)"},
-             {"key_to", ADMIN_STRING, .help = "write the storage keys to this new file, which only its owner can read"}},
-    .columns = {BACKUP_PLACE_COLUMNS},
-    .destroys = NOTHING,
-    .access = {.flags = RULE_LOCAL})
-
-ADMIN_OPERATION(storage_backup_set, 1410, set_begin,
-    .name = "storage backup set",
-    .audit = AUDIT_FIRST,
-    .zones = ZONE_NEED_ONE,
-    .summary = "Back up the cluster to an S3-compatible bucket",
-    .about = "The first call needs the endpoint, the region, the bucket and the access key. Later calls change only what is given.",
-    .examples = "mailctl storage backup set --access-key GK7d09e1b4 < new-secret.txt\n",
-    .args = {STORAGE_BUCKET_ARGS},
+             {"every", ADMIN_COUNT, .local = true, .unit_s = 60, .help = "back up this often, such as 15m, and not only daily (`backup.every_minutes`)"},
+             {"drill_every", ADMIN_COUNT, .local = true, .unit_s = 24 * 3600, .help = "run a restore drill this often, such as 30d (`backup.drill_days`)"},
+             {"key_to", ADMIN_STRING, .local = true, .help = "write the storage keys to this new file, which only its owner can read"}},
     .columns = {BACKUP_PLACE_COLUMNS},
     .destroys = NOTHING,
     .route = {"PATCH", "/storage/backup", "{" BUCKET_PLACE_FIELDS "}"},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(storage_backup_status, 1420, status_begin,
-    .name = "storage backup status",
+ADMIN_OPERATION(backup_bucket, 1282, status_begin,
+    .name = "backup bucket",
     .looks = true,
     .summary = "Show the backup bucket, and the last and next backup",
     .about = "STATE is `off`, `idle`, `running`, `failing` or `paused`. The command makes no request to the bucket.",
     .manual = "runbooks/backup-and-restore.md",
-    .examples = "mailctl storage backup status\n",
+    .examples = "mailctl backup bucket\n",
     .columns = {{"state", "STATE", ADMIN_TEXT},
                 BACKUP_PLACE_COLUMNS,
                 {"point", "LAST POINT", ADMIN_TEXT},
@@ -277,8 +262,8 @@ ADMIN_OPERATION(storage_backup_status, 1420, status_begin,
               "lost:int|null, points:int|null, locked_until_ms:int|null, error:string|null, next_ms:int|null}"},
     .access = {ADMINISTRATORS_ONLY})
 
-ADMIN_OPERATION(storage_backup_resume, 1292, resume_begin,
-    .name = "storage backup resume",
+ADMIN_OPERATION(backup_resume, 1292, resume_begin,
+    .name = "backup resume",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Continue backups after a restore, a recovery or a clone",
@@ -294,8 +279,8 @@ ADMIN_OPERATION(storage_backup_resume, 1292, resume_begin,
     .route = {"POST", "/storage/backup/resume", "{}"},
     .access = {.flags = RULE_SENSITIVE})
 
-ADMIN_OPERATION(storage_backup_remove, 1294, remove_begin,
-    .name = "storage backup remove",
+ADMIN_OPERATION(backup_remove, 1294, remove_begin,
+    .name = "backup remove",
     .audit = AUDIT_FIRST,
     .zones = ZONE_NEED_ONE,
     .summary = "Stop backing up to the bucket",

@@ -4,7 +4,6 @@
 #include "tests/unit/support_folder.h"
 #include "ctl/overview.h"
 #include "ctl/show.h"
-#include "ctl/spellings.h"
 #include "ctl/table.h"
 #include "ctl/wait.h"
 #include "protocol/admin/size.h"
@@ -151,21 +150,21 @@ static void command_lines(void **state)
         {"domain add x --catch-all a@x", "domain add", "{\"catch_all\":\"a@x\",\"name\":\"x\"}"},
         {"alias add a b c d", "alias add", "{\"address\":\"a\",\"targets\":[\"b\",\"c\",\"d\"]}"},
         {"settings set a b c=d", "settings set", "{\"name\":\"a\",\"value\":\"b c=d\"}"},
-        {"member remove n --force", "member remove", "{\"force\":true,\"name\":\"n\"}"},
+        {"node remove n --force", "node remove", "{\"force\":true,\"name\":\"n\"}"},
         {"leader transfer", "leader transfer", "{}"},
         {"leader transfer n2", "leader transfer", "{\"to\":\"n2\"}"},
         {"leader transfer --to n2", "leader transfer", "{\"to\":\"n2\"}"},
-        {"member add --name n --address h:1", "member add", "{\"address\":\"h:1\",\"name\":\"n\"}"},
-        {"member add --address=h:1 n", "member add", "{\"address\":\"h:1\",\"name\":\"n\"}"},
+        {"node add --name n --address h:1", "node add", "{\"address\":\"h:1\",\"name\":\"n\"}"},
+        {"node add --address=h:1 n", "node add", "{\"address\":\"h:1\",\"name\":\"n\"}"},
         {"alias add --targets b --targets c a", "alias add", "{\"address\":\"a\",\"targets\":[\"b\",\"c\"]}"},
-        {"backup /b --keep 14", "backup", "{\"folder\":\"/b\",\"keep\":14}"},
+        {"backup run /b --keep 14", "backup run", "{\"folder\":\"/b\",\"keep\":14}"},
         {"backup verify /b --point x", "backup verify", "{\"folder\":\"/b\",\"point\":\"x\"}"},
         {"undelete a@b --since 2h --dry-run", "undelete", "{\"dry_run\":true,\"since\":\"2h\",\"user\":\"a@b\"}"},
         {"undelete list a@b --limit 5", "undelete list", "{\"limit\":5,\"user\":\"a@b\"}"},
-        {"backup /b --keep few", NULL, "KEEP: few is not a number"},
+        {"backup run /b --keep few", NULL, "KEEP: few is not a number"},
         {"leader transfer --to n2 n3", NULL, "unexpected argument: n3"},
         {"user lock -- -x@y", "user lock", "{\"address\":\"-x@y\"}"},
-        {"backup /b --keep 1 --keep 2", NULL, "--keep may be given only once"},
+        {"backup run /b --keep 1 --keep 2", NULL, "--keep may be given only once"},
         {"mail purge --user a --user b", "mail purge", "{\"user\":[\"a\",\"b\"]}"},
         {"mail purge --subject a --subject=b", NULL, "--subject may be given only once"},
         {"undelete matching --domain a --domain b", NULL, "--domain may be given only once"},
@@ -174,8 +173,8 @@ static void command_lines(void **state)
         {"user add a --quota x", NULL, "QUOTA: x is not a size; use bytes, or a unit as in 500M or 10G"},
         {"user add a --password x", NULL, "unknown option --password"},
         {"user lock a --force", NULL, "unknown option --force"},
-        {"member remove n --force=1", NULL, "--force takes no value"},
-        {"status --json=1", NULL, "unknown option --json"},
+        {"node remove n --force=1", NULL, "--force takes no value"},
+        {"status --json=1", NULL, "--json takes no value"},
         {"status --timeout 0", NULL, "--timeout requires a number of seconds from 1 to 86400"},
         {"status --socket", NULL, "--socket requires a value"},
     };
@@ -206,7 +205,7 @@ static void paths(void **state)
     char here[4096];
     (void)state;
     assert_non_null(getcwd(here, sizeof here));
-    assert_int_equal(parse("backup there/b", &o, &d), 0);
+    assert_int_equal(parse("backup run there/b", &o, &d), 0);
     const char *path = json_string_value(json_object_get(o.args, "folder"));
     assert_true(strncmp(path, here, strlen(here)) == 0 && strcmp(path + strlen(here), "/there/b") == 0);
     options_close(&o);
@@ -236,15 +235,10 @@ static void words_in_the_place_of_a_subcommand(void **state)
     assert_non_null(getcwd(here, sizeof here));
     const char *dir = folder_make();
     assert_int_equal(chdir(dir), 0);
-    word_expect("backup", "lst lsit lis lists List", "did you mean mailctl backup list?");
-    word_expect("backup", "dril stats stat verfiy rnu ste remov restor resme", "did you mean");
-    word_expect("backup", "help ls show check now", "neither a subcommand nor a directory");
-    word_expect("backup", "nightly ./lst lst/ /help last lost sat sun sep remote restored mail 2027 --folder=ls", NULL);
     word_expect("backup run", "help", "write ./help");
     word_expect("backup run", "lst test", NULL);
-    word_expect("backup --help", "lst", NULL);
-    assert_int_equal(mkdir("ls", 0700), 0);
-    word_expect("backup", "ls", NULL);
+    assert_int_equal(mkdir("help", 0700), 0);
+    word_expect("backup run", "help", NULL);
     word_expect("audit", "verfy verif dum dmup", "did you mean mailctl audit ");
     word_expect("audit", "unusual jump purge ann@example.org --what=verfy", NULL);
     word_expect("audit user", "verfy", NULL);
@@ -263,7 +257,7 @@ static void commands_with_a_free_word(void **state)
         for (const struct admin_verb *sub = admin_verbs; v->args[0].positional && sub < admin_verbs + admin_verb_n;
              sub++)
             if (strncmp(sub->name, v->name, strlen(v->name)) == 0 && sub->name[strlen(v->name)] == ' ' &&
-                !strstr("audit, backup, domain move, undelete", v->name))
+                !strstr("audit, domain move, undelete", v->name))
                 fail_msg("%s takes a free word, and has the subcommand %s", v->name, sub->name);
 }
 
@@ -276,7 +270,7 @@ static void checks(void **state)
         {"user add", "ADDRESS is missing: the user's email address"},
         {"user list --wait", "user list does not support --wait"},
         {"user list --watch", "--watch is only valid with status"},
-        {"member add n", "ADDRESS is missing: the new node's peer address, HOST:PORT, reachable from the other nodes"},
+        {"node add n", "ADDRESS is missing: the new node's peer address, HOST:PORT, reachable from the other nodes"},
     };
 
     (void)state;
@@ -296,19 +290,19 @@ static void helps(void **state)
     struct buf out = {0};
 
     (void)state;
-    help_usage(admin_verb_find("user add"), "user add", &out);
+    help_usage(admin_verb_find("user add"), &out);
     expect(&out, "mailctl user add ADDRESS [--password-stdin] [--password-hash] [--quota QUOTA] [--messages MESSAGES] "
                  "[--name NAME] "
                  "[--locked] [--networks NETWORKS]\n");
-    help_usage(admin_verb_find("alias add"), "alias add", &out);
+    help_usage(admin_verb_find("alias add"), &out);
     expect(&out, "mailctl alias add ADDRESS TARGETS… [--senders SENDERS] [--send-as SEND-AS]\n");
-    help_usage(admin_verb_find("member remove"), "member remove", &out);
-    expect(&out, "mailctl member remove NAME [--force] [--compromised] [--wait] [--yes]\n");
+    help_usage(admin_verb_find("node remove"), &out);
+    expect(&out, "mailctl node remove NAME [--force] [--compromised] [--wait] [--yes]\n");
     assert_true(help_group("user", &out));
     assert_false(help_group("us", &out));
     assert_false(help_group("status", &out));
     for (size_t i = 0; i < admin_verb_n; i++)
-        help_verb(&admin_verbs[i], admin_verbs[i].name, &out);
+        help_verb(&admin_verbs[i], &out);
     overview_all(&out);
     buf_close(&out);
 }
@@ -344,7 +338,7 @@ static bool help_has(const char *verb, const char *text)
     struct buf out = {0};
 
     if (verb)
-        help_verb(admin_verb_find(verb), verb, &out);
+        help_verb(admin_verb_find(verb), &out);
     else
         overview_all(&out);
     buf_append_byte(&out, '\0');
@@ -376,18 +370,17 @@ static void completes(void **state)
         const char *line, *words; /* the last word of the line has begun; "" there is written ^ */
     } cases[] = {
         {"us", "user\n"},
-        {"mem", "member\n"},
-        {"member ^", "list\nadd\nremove\nreplace\nreaddress\nrole\n"},
+        {"mem", ""},
         {"node re", "remove\nreplace\nreaddress\nread-only\n"},
         {"node role n1 s", "standby\nspare\n"},
+        {"apply f --d", "--dry-run\n"},
+        {"user remove a@b --d", "--dry-run\n"},
         {"apply f --pre", "--preview\n"},
-        {"member re", "remove\nreplace\nreaddress\n"},
-        {"member role n1 ^", "voter\nstandby\nspare\n"},
-        {"member role n1 s", "standby\nspare\n"},
+        {"node role n1 ^", "voter\nstandby\nspare\n"},
         {"queue list --state ^", "waiting\ndelivering\nheld\n"},
         {"user add a@b --q", "--quota\n"},
         {"user add a@b --quota ^", ""},
-        {"member remove n1 --",
+        {"node remove n1 --",
          "--force\n--compromised\n--wait\n--yes\n--json\n--timeout\n--socket\n--help\n--time-zone\n"},
         {"user add --password ^", ""},
         {"nobody ^", ""},
@@ -409,7 +402,7 @@ static void completes(void **state)
     complete_write(1, (char *[]){NULL}, &out);
     for (size_t i = 0; i < admin_verb_n; i++) {
         char first[32];
-        const char *name = spelling_chosen(&admin_verbs[i]);
+        const char *name = admin_verbs[i].name;
         snprintf(first, sizeof(first), "%.*s\n", (int)strcspn(name, " "), name);
         buf_append_byte(&out, '\0');
         assert_non_null(strstr((const char *)buf_slice(&out).p, first));
@@ -428,21 +421,21 @@ static void waits(void **state)
          "{\"members\":[{\"name\":\"a\",\"self\":true,\"state\":\"syncing\",\"role\":\"standby\"}]}", false},
         {"cluster join", "{}", NULL,
          "{\"members\":[{\"name\":\"a\",\"self\":true,\"state\":\"ok\",\"role\":\"standby\"}]}", true},
-        {"member add", "{\"name\":\"b\"}", NULL,
-         "{\"members\":[{\"name\":\"b\",\"state\":\"ok\",\"role\":\"invited\"}]}", false},
-        {"member add", "{\"name\":\"b\"}", NULL, "{\"members\":[{\"name\":\"b\",\"state\":\"ok\",\"role\":\"voter\"}]}",
+        {"node add", "{\"name\":\"b\"}", NULL, "{\"members\":[{\"name\":\"b\",\"state\":\"ok\",\"role\":\"invited\"}]}",
+         false},
+        {"node add", "{\"name\":\"b\"}", NULL, "{\"members\":[{\"name\":\"b\",\"state\":\"ok\",\"role\":\"voter\"}]}",
          true},
-        {"member add", "{\"name\":\"b\"}", NULL, "{}", false},
-        {"member remove", "{\"name\":\"b\"}", NULL, "{\"members\":[{\"name\":\"b\"}]}", false},
-        {"member remove", "{\"name\":\"b\"}", NULL, "{\"members\":[{\"name\":\"a\"}]}", true},
-        {"member role", "{\"name\":\"b\",\"role\":\"voter\"}", NULL,
+        {"node add", "{\"name\":\"b\"}", NULL, "{}", false},
+        {"node remove", "{\"name\":\"b\"}", NULL, "{\"members\":[{\"name\":\"b\"}]}", false},
+        {"node remove", "{\"name\":\"b\"}", NULL, "{\"members\":[{\"name\":\"a\"}]}", true},
+        {"node role", "{\"name\":\"b\",\"role\":\"voter\"}", NULL,
          "{\"members\":[{\"name\":\"b\",\"role\":\"spare\"}]}", false},
-        {"member role", "{\"name\":\"b\",\"role\":\"voter\"}", NULL,
+        {"node role", "{\"name\":\"b\",\"role\":\"voter\"}", NULL,
          "{\"members\":[{\"name\":\"b\",\"role\":\"voter\"}]}", true},
-        {"member remove", "{\"name\":\"b\"}", NULL, "{\"reconfiguring\":true,\"members\":[{\"name\":\"a\"}]}", false},
-        {"member replace", "{\"name\":\"b\"}", NULL,
+        {"node remove", "{\"name\":\"b\"}", NULL, "{\"reconfiguring\":true,\"members\":[{\"name\":\"a\"}]}", false},
+        {"node replace", "{\"name\":\"b\"}", NULL,
          "{\"reconfiguring\":true,\"members\":[{\"name\":\"b\",\"state\":\"ok\",\"role\":\"voter\"}]}", false},
-        {"member role", "{\"name\":\"b\",\"role\":\"standby\"}", NULL,
+        {"node role", "{\"name\":\"b\",\"role\":\"standby\"}", NULL,
          "{\"reconfiguring\":true,\"members\":[{\"name\":\"b\",\"role\":\"standby\"}]}", false},
         {"leader transfer", "{\"to\":\"b\"}", "a", "{\"leader\":\"c\"}", false},
         {"leader transfer", "{\"to\":\"b\"}", "a", "{\"leader\":\"b\"}", true},

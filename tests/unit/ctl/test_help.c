@@ -1,10 +1,11 @@
-/* mailctl's first screen, the list of all commands, the keyword search and the other spellings. */
+/* mailctl's first screen, the list of all commands, the keyword search and the suggestions. */
 #include "base/split.h"
 #include "ctl/help.h"
 #include "ctl/options.h"
 #include "ctl/overview.h"
 #include "ctl/search.h"
-#include "ctl/spellings.h"
+#include "protocol/admin/codec.h"
+#include "protocol/admin/former_names.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -48,77 +49,113 @@ static void first_screen_fits_and_names_real_commands(void **state)
     for (const char *at = text; (at = strstr(at, "\n  ")) != NULL && at < end; commands++) {
         at += 3;
         (void)snprintf(name, sizeof name, "%.*s", (int)(strstr(at, "  ") - at), at);
-        if (!spelling_find(name))
+        if (!admin_verb_find(name))
             fail_msg("no such command, or a summary is too long: %.60s", at);
-        assert_string_equal(spelling_chosen(spelling_find(name)), name);
     }
     assert_true(commands >= 15);
     assert_non_null(strstr(end, "Topics: spam, "));
     buf_close(&out);
 }
 
-static void every_command_is_listed_once_or_is_another_spelling(void **state)
+static void every_command_is_listed_once(void **state)
 {
-    struct buf lists[2] = {0};
+    struct buf list = {0};
 
     (void)state;
-    overview_all(&lists[0]);
-    overview_spellings(&lists[1]);
-    const char *all = text_of(&lists[0]), *others = text_of(&lists[1]);
+    overview_all(&list);
+    const char *all = text_of(&list);
     for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
-        const char *item = item_find(all, spelling_chosen(v));
-        if (!item || item_find(item + 1, spelling_chosen(v)) || !item_find(all, v->name) == !item_find(others, v->name))
+        const char *item = item_find(all, v->name);
+        if (!item || item_find(item + 1, v->name))
             fail_msg("%s is not listed exactly once", v->name);
-        if (spelling_listed(v) && !strstr(v->examples, spelling_listed(v)))
-            fail_msg("%s has no example", spelling_listed(v));
+        if (!strstr(v->examples, v->name))
+            fail_msg("%s has no example", v->name);
     }
-    for (const struct spelling *s = spellings; s->other; s++) {
-        assert_non_null(admin_verb_find(s->other));
-        assert_non_null(spelling_find(s->chosen));
-    }
-    buf_close(&lists[0]);
-    buf_close(&lists[1]);
+    buf_close(&list);
 }
 
-static void help_teaches_the_chosen_forms(void **state)
+static int parse(const char *command, const char *more, struct options *o)
+{
+    char line[100], *argv[10];
+    int argc = 0;
+    struct err_detail e;
+
+    (void)snprintf(line, sizeof line, "mailctl %s %s", command, more);
+    for (char *word = strtok(line, " "); word; word = strtok(NULL, " "))
+        argv[argc++] = word;
+    return options_parse(argc, argv, o, &e);
+}
+
+/* Everything after the parser sees only the options, so equal options give equal output and exit statuses. */
+static void preview_and_dry_run_are_synonyms(void **state)
 {
     (void)state;
     for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
-        struct buf out = {0};
-        help_verb(v, spelling_chosen(v), &out);
-        const char *text = text_of(&out);
-        if (strstr(text, "mailctl member ") || (!v->preview && strstr(text, "--dry-run")))
-            fail_msg("the help of %s has another spelling", v->name);
-        buf_close(&out);
+        struct options o[2];
+        struct err_detail e = {0};
+        const bool has_argument = admin_verb_arg(v, "dry_run") != NULL;
+        assert_int_equal(parse(v->name, "--preview", &o[0]), 0);
+        assert_int_equal(parse(v->name, "--dry-run", &o[1]), 0);
+        assert_true(o[0].verb == v && o[1].verb == v);
+        assert_true(json_equal(o[0].args, o[1].args));
+        assert_int_equal(o[0].preview, o[1].preview);
+        assert_int_equal(json_is_true(json_object_get(o[0].args, "dry_run")), has_argument);
+        assert_int_equal(o[0].preview, v->preview || !has_argument);
+        (void)options_check(&o[0], &e);
+        assert_int_equal(strstr(e.text, "does not support") != NULL, !v->preview && !has_argument);
+        options_close(&o[0]);
+        options_close(&o[1]);
     }
 }
 
-/* A command that has both options keeps their released meanings. */
-static void preview_works_wherever_dry_run_does(void **state)
+static void typing_errors_get_a_suggestion(void **state)
 {
-    unsigned same = 0, both = 0;
+    static const char *const cases[][2] = {
+        {"statsu", "mailctl status"},
+        {"usr add a@b --quota 1G", "mailctl user add"},
+        {"dom lsit", "mailctl domain list"},
+        {"cretifcate list", "mailctl certificate list"},
+        {"USER LIST", "mailctl user list"},
+        {"backup lst", "mailctl backup list"},
+        {"backup verfy /b", "mailctl backup verify"},
+        {"backup /b --keep 14", "mailctl backup run /b"},
+        {"backup --keep 14 /b", "mailctl backup run"},
+        {"upgrade finalise", "mailctl upgrade finalize"},
+        {"undelete lst a@b", "mailctl undelete list"},
+        {"member add n2 h:1", "mailctl node add"},
+        {"storage backup run", "mailctl backup run"},
+        {"user add a@b --qouta 1G", "--quota"},
+        {"user remove a@b --dryrun", "--dry-run"},
+        {"--jsno status", "--json"},
+        {"zebra", NULL},
+        {"user fly", NULL},
+        {"user list --frob", NULL},
+        {"user lock a b", NULL},
+    };
 
     (void)state;
-    for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
-        char line[100], *argv[8];
-        int argc = 0;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct options o;
-        struct err_detail e;
-        (void)snprintf(line, sizeof line, "mailctl %s --dry-run", v->name);
-        for (char *word = strtok(line, " "); word; word = strtok(NULL, " "))
-            argv[argc++] = word;
-        bool has_dry_run = options_parse(argc, argv, &o, &e) == 0;
-        options_close(&o);
-        argv[argc - 1] = (char[]){"--preview"};
-        assert_int_equal(options_parse(argc, argv, &o, &e), 0);
-        assert_int_equal(json_is_true(json_object_get(o.args, "dry_run")), has_dry_run && !v->preview);
-        assert_int_equal(o.preview, !has_dry_run || v->preview);
-        same += has_dry_run && !v->preview;
-        both += has_dry_run && v->preview;
+        char expected[100] = "";
+        assert_true(parse(cases[i][0], "", &o) != 0 || !o.verb); /* nothing runs */
+        if (cases[i][1])
+            (void)snprintf(expected, sizeof expected, "Did you mean: %s", cases[i][1]);
+        o.hint[strcspn(o.hint, ",")] = '\0';
+        assert_string_equal(o.hint, expected);
         options_close(&o);
     }
-    assert_true(same >= 8);
-    assert_int_equal(both, 2);
+}
+
+static void former_names_are_no_commands(void **state)
+{
+    (void)state;
+    for (const struct admin_former_name *f = admin_former_names; f->name; f++) {
+        struct options o;
+        assert_non_null(admin_verb_find(f->name));
+        assert_int_equal(parse(f->former, "", &o), 0);
+        assert_null(o.verb);
+        options_close(&o);
+    }
 }
 
 static void usual_words_find_their_commands(void **state)
@@ -201,9 +238,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(first_screen_fits_and_names_real_commands),
-        cmocka_unit_test(every_command_is_listed_once_or_is_another_spelling),
-        cmocka_unit_test(help_teaches_the_chosen_forms),
-        cmocka_unit_test(preview_works_wherever_dry_run_does),
+        cmocka_unit_test(every_command_is_listed_once),
+        cmocka_unit_test(preview_and_dry_run_are_synonyms),
+        cmocka_unit_test(typing_errors_get_a_suggestion),
+        cmocka_unit_test(former_names_are_no_commands),
         cmocka_unit_test(usual_words_find_their_commands),
         cmocka_unit_test(every_topic_has_a_page),
         cmocka_unit_test(nonsense_finds_nothing),

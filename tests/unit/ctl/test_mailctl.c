@@ -211,7 +211,7 @@ static void exit_codes(void **state)
          "NODE  DIGEST  INDEX  STATE\n\nNot all replicas could be compared", ""},
         {"status", "{\"ok\":true,\"data\":{\"leader\":null,\"members\":[]}}\n", 4,
          "Cluster -, term 0, commit 0, no leader", ""},
-        {"member list", "{\"ok\":true,\"data\":{\"leader\":null,\"members\":[]}}\n", 0, "NODE", ""},
+        {"node list", "{\"ok\":true,\"data\":{\"leader\":null,\"members\":[]}}\n", 0, "NODE", ""},
         {"status", "rubbish\n", 1, "", "mailctl: status: malformed response"},
         {"status", NULL, 4, "", "mailctl: status: maild closed the connection"},
         {"status", "{\"ok\":true", 4, "", "mailctl: status: maild closed the connection"},
@@ -245,10 +245,11 @@ static void usage_errors(void **state)
         {"", 2, "mailctl: administer a Merlion"},
         {"fly", 2, "mailctl: no such command: fly\n"},
         {"user", 2, "mailctl: user requires a subcommand\nSubcommands of user:\n"},
+        {"member add n2 h:1", 2, "mailctl: no such command: member add\nDid you mean: mailctl node add"},
+        {"backup /b --keep 14", 2, "mailctl: no such command: backup /b\nDid you mean: mailctl backup run /b\n"},
         {"user fly", 2, "mailctl: no such command: user fly\n"},
         {"user add", 2,
          "mailctl: user add: ADDRESS is missing: the user's email address\nUsage: mailctl user add ADDRESS"},
-        {"member role n king", 2, "mailctl: member role: role: must be one of: voter standby spare\n"},
         {"user add a@b", 2, "mailctl: user add: no terminal to prompt for the password: use --password-stdin\n"},
         {"user add a@b --password-stdin", 2, "mailctl: user add: the password is empty"},
         {"user remove a@b", 2,
@@ -264,17 +265,13 @@ static void usage_errors(void **state)
         {"user --help", 0, ""},
         {"--help", 0, ""},
         {"help out of office", 0, ""},
-        {"help spellings", 0, ""},
-        {"member --help", 0, ""},
-        {"member add --help", 0, ""},
         {"help vacaton", 2,
          "mailctl: no command, setting or manual page matches: vacaton\nDid you mean: mailctl help vacation\n"},
         {"help fly", 2, "mailctl: no command, setting or manual page matches: fly\nTry one of the topics"},
         {"node role n king", 2, "mailctl: node role: role: must be one of: voter standby spare\n"},
         {"node list --preview", 2,
-         "mailctl: node list: this command does not support --preview\nUsage: mailctl node list\n"},
-        {"user remove a@b --dry-run", 2, "mailctl: user remove: unknown option --dry-run; use --preview\n"},
-        {"user list --dry-run", 2, "mailctl: user list: unknown option --dry-run\n"},
+         "mailctl: node list: this command does not support --preview or --dry-run\nUsage: mailctl node list\n"},
+        {"user list --dry-run", 2, "mailctl: user list: this command does not support --preview or --dry-run\n"},
         {"--version", 0, ""},
         {"settings set deleted.days 3", 2,
          "mailctl: settings set: It deletes older mail or records if the setting is a retention period and gets "
@@ -296,21 +293,16 @@ static void usage_errors(void **state)
     free(r);
 }
 
-static void both_spellings_agree(void **state)
+static void preview_and_dry_run_agree(void **state)
 {
     static const struct {
         const char *lines[2], *verb, *answer;
         int code;
     } cases[] = {
-        {{"member list", "node list"}, "member list", "{\"ok\":true,\"data\":{\"members\":[{\"name\":\"n1\"}]}}\n", 0},
-        {{"member add n2 h:1 --json", "node add n2 h:1 --json"},
-         "member add",
-         "{\"ok\":true,\"data\":{\"token\":\"T\"}}\n",
+        {{"user lock a@b --dry-run", "user lock a@b --preview"},
+         "preview user lock",
+         "{\"ok\":true,\"data\":{\"effects\":[]}}\n",
          0},
-        {{"member remove n2 --yes --json", "node remove n2 --yes --json"},
-         "member remove",
-         "{\"ok\":false,\"code\":\"denied\",\"error\":\"no\"}\n",
-         5},
         {{"undelete a@b --dry-run", "undelete a@b --preview"},
          "\"dry_run\":true",
          "{\"ok\":true,\"data\":{\"mail\":[]}}\n",
@@ -369,6 +361,23 @@ static void join_token_forms(void **state)
                          cases[i].warns);
         assert_null(strstr(r.err, "T1"));
     }
+}
+
+static void falls_back_to_the_name_of_the_previous_release(void **state)
+{
+    static const char ok[] = "{\"ok\":true,\"data\":{\"members\":[]}}\n";
+    struct server s = {.answers = {"{\"ok\":false,\"code\":\"notfound\",\"error\":\"no such verb: node list\"}\n", ok},
+                       .connections = 2,
+                       .talks = true};
+    struct run r;
+
+    (void)state;
+    server_start(&s);
+    run(&r, s.path, NULL, "node list");
+    server_stop(&s);
+    assert_int_equal(r.code, 0);
+    assert_string_equal(s.request[0], "{\"verb\":\"node list\",\"args\":{}}\n");
+    assert_string_equal(s.request[1], "{\"verb\":\"member list\",\"args\":{}}\n");
 }
 
 static void password_from_stdin(void **state)
@@ -614,12 +623,19 @@ static void watches(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(shows_status),     cmocka_unit_test(exit_codes),
-        cmocka_unit_test(usage_errors),     cmocka_unit_test(password_from_stdin),
-        cmocka_unit_test(prompts),          cmocka_unit_test(waits),
-        cmocka_unit_test(watches),          cmocka_unit_test(applies),
-        cmocka_unit_test(applies_not),      cmocka_unit_test(exports),
-        cmocka_unit_test(join_token_forms), cmocka_unit_test(both_spellings_agree),
+        cmocka_unit_test(shows_status),
+        cmocka_unit_test(exit_codes),
+        cmocka_unit_test(usage_errors),
+        cmocka_unit_test(password_from_stdin),
+        cmocka_unit_test(prompts),
+        cmocka_unit_test(waits),
+        cmocka_unit_test(watches),
+        cmocka_unit_test(applies),
+        cmocka_unit_test(applies_not),
+        cmocka_unit_test(exports),
+        cmocka_unit_test(join_token_forms),
+        cmocka_unit_test(preview_and_dry_run_agree),
+        cmocka_unit_test(falls_back_to_the_name_of_the_previous_release),
     };
     signal(SIGPIPE, SIG_IGN);
     mailctl = path_in(build_folder, "mailctl");

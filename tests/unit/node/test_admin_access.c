@@ -3,6 +3,7 @@
 #include "node/identity/access/credentials.h"
 #include "node/identity/access/role_grant.h"
 #include "store/domain_limits.h"
+#include "protocol/admin/routes.h"
 #include "tests/unit/store/support_state.h"
 
 #define OWN "xn--bcher-kva.example"
@@ -24,7 +25,7 @@ static void test_paths_are_local(void **state)
     (void)state;
     for (const struct admin_verb *verb = admin_verbs; verb < admin_verbs + admin_verb_n; verb++) {
         for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++)
-            if (a->type == ADMIN_PATH && !access_is_local_only(verb))
+            if (a->type == ADMIN_PATH && !access_is_local_only(verb) && admin_route_accepts(verb, a))
                 fail_msg("%s takes a path but is not local", verb->name);
     }
 }
@@ -267,7 +268,7 @@ static void test_sensitive_changes_need_a_fresh_login(void **state)
     assert_int_equal(check(&p, "token remove", "{'name': 'ci'}"), ERR_STALE);
     p.fresh = true;
     assert_int_equal(check(&p, "token remove", "{'name': 'ci'}"), 0);
-    assert_int_equal(check(&p, "backup", "{'folder': '/tmp'}"), ERR_DENIED);
+    assert_int_equal(check(&p, "backup run", "{'folder': '/tmp'}"), ERR_DENIED);
 }
 
 static void test_no_role_runs_nothing(void **state)

@@ -186,10 +186,10 @@ static void error_has_code_text_and_hint(void **state)
 {
     (void)state;
     struct recorder r = {.client.transport = &plain};
-    run(&r, "ann", "member add", json_pack("{s:s, s:s}", "name", "n2", "address", "no-port"));
+    run(&r, "ann", "node add", json_pack("{s:s, s:s}", "name", "n2", "address", "no-port"));
     expect(&r.events,
            "invalid: no-port: expected HOST:PORT, with a port below 65535 (example: mail2.example.org:7450)\n");
-    expect_audit("ann: member add\n");
+    expect_audit("ann: node add\n");
 }
 
 static void expect_part(struct buf *events, const char *part)
@@ -279,7 +279,7 @@ static void call_outlives_its_client(void **state)
 {
     (void)state;
     struct recorder r = {.client.transport = &plain};
-    struct admin_call *c = call_new(&r, "restore");
+    struct admin_call *c = call_new(&r, "backup restore");
     principal_init_local(&c->principal, "ann");
     assert_true(admin_progress(c, json_pack("{s:i}", "done", 1)));
     admin_keep(c, &r, kept_free);

@@ -35,22 +35,23 @@ static void requests_refused(void **state)
         {"{\"verb\":\"st\\u0000\"}", ERR_PROTOCOL, "not a JSON object"},
         {"{\"verb\":7}", ERR_PROTOCOL, NULL},
         {"{\"verb\":\"status\",\"args\":[]}", ERR_PROTOCOL, NULL},
+        {"{\"verb\":\"member add\"}", ERR_INVALID, "node add: name is missing"}, /* from mailctl 0.8.0 */
         {"{\"verb\":\"fly\"}", ERR_NOTFOUND, "no such verb: fly"},
         {"{\"verb\":\"user add\",\"args\":{\"address\":\"a@b\"}}", ERR_INVALID, "user add: password is missing"},
         {"{\"verb\":\"user lock\",\"args\":{\"address\":\"\"}}", ERR_INVALID, "address: must not be empty"},
         {"{\"verb\":\"user lock\",\"args\":{\"address\":1}}", ERR_INVALID, "address: must be a string"},
         {"{\"verb\":\"user lock\",\"args\":{\"address\":\"a\",\"x\":1}}", ERR_INVALID, "user lock takes no argument x"},
         {"{\"verb\":\"user quota\",\"args\":{\"address\":\"a\",\"quota\":-1}}", ERR_INVALID, NULL},
-        {"{\"verb\":\"backup\",\"args\":{\"folder\":\"b\"}}", ERR_INVALID, "folder: must be an absolute path"},
-        {"{\"verb\":\"backup\",\"args\":{\"folder\":\"/b\",\"keep\":-1}}", ERR_INVALID, "keep: must be a number"},
+        {"{\"verb\":\"backup run\",\"args\":{\"folder\":\"b\"}}", ERR_INVALID, "folder: must be an absolute path"},
+        {"{\"verb\":\"backup run\",\"args\":{\"folder\":\"/b\",\"keep\":-1}}", ERR_INVALID, "keep: must be a number"},
         {"{\"verb\":\"user quota\",\"args\":{\"address\":\"a\",\"quota\":\"1\"}}", ERR_INVALID, NULL},
         {"{\"verb\":\"alias add\",\"args\":{\"address\":\"a\",\"targets\":[]}}", ERR_INVALID, NULL},
         {"{\"verb\":\"alias add\",\"args\":{\"address\":\"a\",\"targets\":[\"\"]}}", ERR_INVALID, NULL},
         {"{\"verb\":\"alias add\",\"args\":{\"address\":\"a\",\"targets\":\"b\"}}", ERR_INVALID, NULL},
-        {"{\"verb\":\"member remove\",\"args\":{\"name\":\"a\",\"force\":1}}", ERR_INVALID, NULL},
-        {"{\"verb\":\"member role\",\"args\":{\"name\":\"a\",\"role\":\"king\"}}", ERR_INVALID,
+        {"{\"verb\":\"node remove\",\"args\":{\"name\":\"a\",\"force\":1}}", ERR_INVALID, NULL},
+        {"{\"verb\":\"node role\",\"args\":{\"name\":\"a\",\"role\":\"king\"}}", ERR_INVALID,
          "role: must be one of: voter standby spare"},
-        {"{\"verb\":\"member role\",\"args\":{\"name\":\"a\",\"role\":\"vote\"}}", ERR_INVALID, NULL},
+        {"{\"verb\":\"node role\",\"args\":{\"name\":\"a\",\"role\":\"vote\"}}", ERR_INVALID, NULL},
     };
 
     (void)state;

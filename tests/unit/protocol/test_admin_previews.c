@@ -16,7 +16,6 @@ static const char *const harmless[] = {
     "alert silence", "alert test",
     "alias add", "alias permit", "alias revoke", "alias set",
     "backup run", "backup set", "backup restore",
-    "backup", "restore", "user restore", "storage backup restore", "storage backup run", "storage backup set",
     "certificate renew", "cluster init", "cluster join", "cluster renew",
     "cluster restart", "cluster restart cancel", /* an outage needs --allow-outage */
     "node turn take", "node turn return", "node turn cancel", /* likewise */
@@ -27,7 +26,7 @@ static const char *const harmless[] = {
     "domain impostors", "domain move cancel", "domain resume", "domain sign", "domain spoofing",
     "migration check", "migration left-behind", "migration log", "migration report", "migration start", /* as import */
     "import", "user export", "calendar import", "calendar export", "contacts import", "contacts export",
-    "leader transfer", "member add", "member readdress", "member role", "node undrain", "node read-only off", "node read-only on",
+    "leader transfer", "node add", "node readdress", "node role", "node undrain", "node read-only off", "node read-only on",
     "pair accept", "pair invite",
     "crash clear", "junk list", "junk release", "mail search", "phishing report", "trace",
     "queue flush", "queue hold", "queue release", "queue retry",
@@ -53,8 +52,8 @@ static const char *const always_ask[] = {
     "domain unsign",
     "migration accept", "migration cancel", "migration cutover", "migration finish",
     "mail purge", /* mailctl counts with a dry run first */
-    "member remove", "member replace", "pair revoke", "pair confirm", "domain claim", "domain release", "domain purge",
-    "storage backup remove", "storage backup resume", "storage claim",
+    "node remove", "node replace", "pair revoke", "pair confirm", "domain claim", "domain release", "domain purge",
+    "backup remove", "backup resume", "storage claim",
     "user totp recovery-codes", "user totp remove",
     NULL};
 

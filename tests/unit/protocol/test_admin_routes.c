@@ -91,12 +91,29 @@ static void get_changes_nothing(void **state)
     }
 }
 
-/* The handlers of both look the user up by the stored form of the address. */
+/* The API must not read a node's files or re-create a user, and must not ignore what only mailctl can do. */
+static void local_arguments_have_no_route(void **state)
+{
+    static const char *const cases[][2] = {{"backup restore", "folder"},
+                                           {"backup restore", "into_new_account"},
+                                           {"backup restore", "retained_domain"},
+                                           {"backup restore", "as_of"},
+                                           {"backup list", "folder"},
+                                           {"backup set", "key_to"},
+                                           {"backup set", "every"}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct admin_verb *verb = admin_verb_find(cases[i][0]);
+        assert_false(admin_route_accepts(verb, admin_verb_arg(verb, cases[i][1])));
+    }
+}
+
+/* The handler looks the user up by the stored form of the address. */
 static void restores_convert_the_user(void **state)
 {
     (void)state;
-    assert_true(admin_verb_arg(admin_verb_find("restore"), "user")->idn);
-    assert_true(admin_verb_arg(admin_verb_find("storage backup restore"), "user")->idn);
+    assert_true(admin_verb_arg(admin_verb_find("backup restore"), "user")->idn);
 }
 
 static void paths(void **state)
@@ -150,9 +167,9 @@ static void arguments(void **state)
         {"user list", "/users?limit=1&limit=2", .error = "limit: must be given only once"},
         {"user list", "/users?domain", .error = "domain: must not be empty"},
         {"user list", "/users?%ff=1", .error = "parameters must be percent-encoded UTF-8"},
-        {"member remove", "/members/n?force=1&compromised=false",
+        {"node remove", "/members/n?force=1&compromised=false",
          .args = "{'name':'n', 'force':true, 'compromised':false}"},
-        {"member remove", "/members/n?force=maybe", .error = "force: must be true or false"},
+        {"node remove", "/members/n?force=maybe", .error = "force: must be true or false"},
         {"alias remove", "/aliases/a?targets=b", .args = "{'address':'a', 'targets':['b']}"},
         {"alias remove", "/aliases/a?targets=b&targets=c&targets=d",
          .args = "{'address':'a', 'targets':['b', 'c', 'd']}"},
@@ -250,6 +267,7 @@ int main(void)
         cmocka_unit_test(routes_fit_their_verbs),
         cmocka_unit_test(get_changes_nothing),
         cmocka_unit_test(restores_convert_the_user),
+        cmocka_unit_test(local_arguments_have_no_route),
         cmocka_unit_test(paths),
         cmocka_unit_test(arguments),
         cmocka_unit_test(long_query),
