@@ -5,10 +5,7 @@
  *
  *   - UIDNEXT is not moved past skipped messages at the end of a mailbox, or past the end of an incomplete listing.
  *   - The messages after one that needs an import over IMAP are held back, except in the last run.
- *   - Otherwise the import continues. Later runs find the gap, and the last run fills it with a new UID ("late").
- *
- * Without a saved message map, a mailbox that does not keep the source's UIDs shows no gaps. There the messages after a skipped one are
- * sent as late, too, which leaves the node's position in the source at the skipped one. */
+ *   - Otherwise the import continues. Later runs find the gap, and the last run fills it with a new UID ("late"). */
 #include "ctl/hand_in.h"
 
 #include "base/clock.h"
@@ -194,7 +191,6 @@ static void skip_remember(struct handing *x, const struct source_message *m, con
         r->skipped_uid = m->uid;
     if (r->keeps && text->needs_imap && !r->holding_uid && !x->source->config.last)
         r->holding_uid = m->uid;
-    r->must_retry |= !x->map_is_saved && !r->keeps && m->uid && (text->error || text->octets.n);
 }
 
 /* A message that no run has passed yet. */
@@ -210,11 +206,8 @@ static int new_take(void *arg, const struct source_message *m, const struct sour
     } else if (x->run.holding_uid) {
         x->run.held++;
     } else {
-        if (x->run.must_retry)
-            rc = late_begin(x);
-        else
-            x->run.skipped_uid = 0;
-        rc = rc ? rc : message_send(x, m, text);
+        x->run.skipped_uid = 0;
+        rc = message_send(x, m, text);
     }
     return rc ? rc : handing_interrupted(x);
 }
@@ -305,28 +298,19 @@ static void late_note(struct handing *x, const json_t *lacks)
     }
 }
 
-/* The messages below `next` were taken over before. */
-static int follow(struct handing *x, uint32_t next)
+/* The first `known` messages were taken over before. */
+static int follow(struct handing *x, size_t known)
 {
     const struct source *s = x->source;
-    size_t known = first_from(s, next);
-    uint32_t from = 1;
     for (size_t at = 0; at < known;) {
         struct admin_answer a;
         size_t n = import_follow_count(s, at, known - at);
-        uint32_t to = at + n == known ? next - 1 : s->message[at + n - 1].uid;
-        json_t *line = import_follow_json(s, at, n, from, to);
-        json_object_set_new(line, "follows", json_boolean(x->run.follows));
-        int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
+        int rc = handing_ask(x, import_follow_json(s, at, n), slice_make(NULL, 0), &a);
         if (rc)
             return rc;
-        x->h->changed += number_of(&a, "changed");
-        x->h->removed += number_of(&a, "expunged");
-        x->run.follows = json_get_bool(a.data, "follows");
         x->run.lacks_keywords |= json_get_bool(a.data, "lacks_keywords");
         late_note(x, json_object_get(a.data, "lacks"));
         admin_answer_close(&a);
-        from = to + 1;
         at += n;
     }
     return 0;
@@ -364,23 +348,6 @@ static int new_hand_in(struct handing *x, size_t known)
     return rc;
 }
 
-/* The messages that earlier runs have passed. A node without a message map knows only those that have kept their UIDs. */
-static int earlier_hand_in(struct handing *x, const json_t *target, uint32_t next)
-{
-    if (x->dry && !json_get_bool(target, "dry"))
-        return 0;
-    if (x->node_maps)
-        return follow(x, next);
-    const size_t known = first_from(x->source, next);
-    int rc = handing_mirror_decide(x, target, known);
-    if (rc == 0)
-        rc = follow(x, x->run.keeps ? next : (uint32_t)json_get_int(target, "kept"));
-    const bool may_differ = x->run.mirrored || (next > 1 && !json_get_bool(target, "follows")) || known;
-    if (rc == 0 && may_differ && !x->run.follows && !x->run.is_held)
-        handing_uncompared_report(x);
-    return rc;
-}
-
 /* The UID at which the next run starts; 0: where this run's messages end. */
 static uint32_t end_uid(const struct handing *x)
 {
@@ -398,7 +365,7 @@ static uint32_t end_uid(const struct handing *x)
 static int mailbox_end(struct handing *x, int rc, uint32_t end, bool is_partial)
 {
     const struct source *s = x->source;
-    if ((rc && !import_is_over_quota(rc)) || (x->dry && !x->node_maps))
+    if (rc && !import_is_over_quota(rc))
         return rc;
     int told = tell(x, json_pack("{s:I, s:b}", "end", (json_int_t)(rc ? 0 : end), "partial", is_partial || rc));
     if (told || (x->run.lacks_keywords && (told = handing_keywords_retry(x)) != 0))
@@ -410,7 +377,7 @@ static int mailbox_end(struct handing *x, int rc, uint32_t end, bool is_partial)
     return rc;
 }
 
-/* target: the node's answer to "mailbox"; NULL if it cannot be asked. */
+/* target: the node's answer to "mailbox". */
 static int messages_hand_in(struct handing *x, const json_t *target)
 {
     struct source *s = x->source;
@@ -425,8 +392,7 @@ static int messages_hand_in(struct handing *x, const json_t *target)
                                          (r->box->has_non_mail && json_get_bool(target, "mapped")));
     x->h->earlier += (json_int_t)known;
     x->late_n = 0;
-    r->must_retry = !x->map_is_saved && r->uidvalidity && !r->keeps && s->is_incomplete && hand_in_is_imap(x->h->who);
-    int rc = earlier_hand_in(x, target, next);
+    int rc = follow(x, known);
     if (rc)
         return rc;
     atomic_fetch_add(&x->h->progress->earlier, known - x->late_n);
@@ -452,10 +418,7 @@ static int mailbox_ask(struct handing *x, bool only_looks, struct admin_answer *
                              "new_only", x->h->new_since_ms != 0);
     if (!line)
         return err_set(&x->h->e, ERR_INVALID, "the mailbox name is not valid UTF-8: rename the folder");
-    if (!x->unknown)
-        return handing_ask(x, line, slice_make(NULL, 0), a);
-    json_decref(line);
-    return 0;
+    return handing_ask(x, line, slice_make(NULL, 0), a);
 }
 
 struct newness {
@@ -606,13 +569,13 @@ static int begin(struct handing *x)
                     : import_user_begin(&x->c, who, x->dry, json_object_get(x->h->o->args, "accept"), &a, &x->h->e);
     if (rc)
         return rc;
-    x->unknown = a.kind == ADMIN_ERROR && a.code == ERR_NOTFOUND && x->dry && (who->hash || handing_option(x, "check"));
-    if (a.kind == ADMIN_ERROR && !x->unknown)
+    /* --check also measures the mail of a user who does not exist yet. */
+    const bool is_unknown = a.kind == ADMIN_ERROR && a.code == ERR_NOTFOUND && handing_option(x, "check");
+    if (a.kind == ADMIN_ERROR && !is_unknown)
         rc = err_set(&x->h->e, a.code, "%s%s%s", a.text, a.hint ? "; " : "", a.hint ? a.hint : "");
-    x->source->config.message_max = x->unknown ? INT32_MAX : (uint64_t)number_of(&a, "message_max");
-    x->node_maps = json_get_bool(a.data, "maps");
+    x->source->config.message_max = is_unknown ? INT32_MAX : (uint64_t)number_of(&a, "message_max");
     admin_answer_close(&a);
-    return rc == 0 && x->node_maps ? handing_source_name(x) : rc;
+    return rc == 0 && !is_unknown ? handing_source_name(x) : rc;
 }
 
 bool hand_in_is_imap(const struct moving *who)

@@ -51,7 +51,6 @@ struct hand_in {
     json_int_t refused;           /* entries of the report for skipped messages, folders, keywords and scripts */
     bool has_no_uids;             /* some folder with mail has no UIDs */
     bool keeps_password;          /* the user exists, so the hash of the table is not used */
-    bool is_uncompared;           /* a node before 0.6.0 could not compare some mailbox */
     bool has_begun, is_partial;   /* is_partial: the report names a failure that is not in `left` */
     struct report_list list;      /* the caller creates and frees it */
     struct left_behind left;      /* the caller closes it */

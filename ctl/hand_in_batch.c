@@ -27,10 +27,9 @@ static int batch_send_from(struct handing *x, struct slice octets)
     int rc = handing_ask(x, json_pack("{s:O}", "messages", x->told), octets, &a);
     if (rc == 0) {
         const json_t *refused = json_object_get(a.data, "refused");
-        json_int_t added = number_of(&a, "added");
-        x->h->added += added;
+        x->h->added += number_of(&a, "added");
         x->h->present += number_of(&a, "present");
-        x->h->added_bytes += json_object_get(a.data, "bytes") || !added ? number_of(&a, "bytes") : (json_int_t)octets.n;
+        x->h->added_bytes += number_of(&a, "bytes");
         for (size_t i = 0; i < json_array_size(refused); i++)
             refusal_report(x, json_array_get(refused, i), octets);
         admin_answer_close(&a);
@@ -73,7 +72,7 @@ int handing_batch_add(struct handing *x, const struct source_message *m, const s
 
 int handing_copies_find(struct handing *x, struct source_message *m, size_t n)
 {
-    for (size_t at = 0; at < n && m->id && x->node_maps; at += IMPORT_FOLLOW_MAX) {
+    for (size_t at = 0; at < n && m->id; at += IMPORT_FOLLOW_MAX) {
         struct admin_answer a;
         json_t *ids = json_array();
         const size_t count = n - at < IMPORT_FOLLOW_MAX ? n - at : IMPORT_FOLLOW_MAX;

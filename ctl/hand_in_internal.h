@@ -24,13 +24,11 @@ struct mailbox_run {
     bool keeps;           /* messages keep their UIDs */
     bool sends;           /* false in a dry run, unless the node compares contents */
     bool late;            /* messages get UIDs of the mailbox's own */
-    bool must_retry;      /* the next run has to start at a message that was skipped */
     uint32_t skipped_uid; /* the first skipped message that no later one has passed; 0: none */
     uint32_t holding_uid; /* the messages after this one are held back; 0: none */
     json_int_t held;
-    bool is_compared;      /* --compare downloads what is missing, to tell whether it could be copied */
-    bool lacks_keywords;   /* see handing_keywords_retry */
-    bool follows, is_held; /* see handing_mirror_decide */
+    bool is_compared;    /* --compare downloads what is missing, to tell whether it could be copied */
+    bool lacks_keywords; /* see handing_keywords_retry */
 
     /* For handing_reconcile. */
     bool is_gone; /* the source no longer has the folder */
@@ -47,11 +45,9 @@ struct handing {
     bool dry, is_reading, is_sampling;
     struct mailbox_run *runs; /* by the source's mailboxes; without a box if the node has not got the whole listing */
     uint64_t listing_checksum;
-    bool node_maps, map_is_saved; /* see protocol/admin/import.h */
-    bool lacks_folders;           /* the source could not list some, or is an older copy */
-    bool unknown;    /* a dry run for a user who is not there yet, with --check or on a node before 0.4.0 */
-    bool node_ended; /* the import connection is closed */
-    int trouble;     /* the first quota error; other mailboxes are still tried */
+    bool lacks_folders; /* the source could not list some, or is an older copy */
+    bool node_ended;    /* the import connection is closed */
+    int trouble;        /* the first quota error; other mailboxes are still tried */
     struct err_detail trouble_detail;
 
     /* Messages that go with the next line. */
@@ -105,11 +101,6 @@ int handing_verify(struct handing *x, const json_t *target, size_t known);
 int handing_reconcile(struct handing *x);
 /* Instead, with --new-since: tries the keywords again that the mailbox under way has refused, and reports what it still refuses. */
 int handing_keywords_retry(struct handing *x);
-/* A node before 0.6.0 applies them during "follow" instead, and only to a mailbox that only imports have changed. Sets run.follows if it
- * should, or reports the deletions and sets run.is_held. */
-int handing_mirror_decide(struct handing *x, const json_t *target, size_t known);
-/* Reports that such a node cannot compare the mailbox. */
-void handing_uncompared_report(struct handing *x);
 
 int handing_source_open(struct handing *x, source_reporter *report);
 /* Tells the node the source's address. */

@@ -168,73 +168,18 @@ static int mailbox_reconcile(struct handing *x)
 static int run_reconcile(struct handing *x, struct mailbox_run run)
 {
     x->run = run;
-    int rc = x->node_maps ? mailbox_reconcile(x) : 0;
-    if (!x->node_maps)
-        handing_uncompared_report(x);
+    int rc = mailbox_reconcile(x);
     if (rc)
         handing_report(x, (struct report_entry){.kind = REPORT_DIFFERENCES, .reason = x->h->e.text});
     x->run.box = NULL;
     return handing_can_continue(x, rc) ? 0 : rc;
 }
 
-/* ---- nodes before 0.6.0 ---- */
-
-void handing_uncompared_report(struct handing *x)
-{
-    x->h->is_uncompared = true;
-    handing_report(x,
-                   (struct report_entry){.kind = x->source->config.last ? REPORT_DIFFERENCES : REPORT_NOTE,
-                                         .reason = "this node's release cannot compare the mail imported earlier, so "
-                                                   "no deletions or flag changes are applied: upgrade and restart it"});
-}
-
-/* Tells the node which UIDs below `next` the source has: those of its first `known` messages. */
-static int survey(struct handing *x, json_int_t next, size_t known, struct comparison *c)
-{
-    const struct source_message *message = x->source->message;
-    json_int_t from = 1;
-    for (size_t at = 0; at < known;) {
-        struct admin_answer a;
-        json_t *uids = json_array();
-        while (at < known && json_array_size(uids) < IMPORT_FOLLOW_MAX)
-            json_array_append_new(uids, json_integer(message[at++].uid));
-        const json_int_t to = at == known ? next - 1 : message[at - 1].uid;
-        int rc = handing_ask(x, json_pack("{s:o, s:I, s:I}", "survey", uids, "from", from, "to", to),
-                             slice_make(NULL, 0), &a);
-        if (rc)
-            return rc;
-        c->missing = c->lost = number_of(&a, "missing");
-        c->last_missing = number_of(&a, "last_missing");
-        c->is_large = json_get_bool(a.data, "large");
-        admin_answer_close(&a);
-        from = to + 1;
-    }
-    return 0;
-}
-
-int handing_mirror_decide(struct handing *x, const json_t *target, size_t known)
-{
-    struct comparison c = {.stored = x->run.mirrored, .is_recognized = true};
-    if (!known || !c.stored || x->h->new_since_ms || !json_get_bool(target, "follows"))
-        return 0;
-    int rc = survey(x, json_get_int(target, "next"), known, &c);
-    if (rc)
-        return rc;
-    x->run.is_incomplete = x->source->is_incomplete;
-    x->run.cut_uid = x->source->cut_uid;
-    const struct hold hold = hold_of(x, &c);
-    x->run.follows = !hold.why;
-    x->run.is_held = hold.why && c.missing;
-    if (x->run.is_held)
-        remainder_report(x, &hold, &c);
-    return 0;
-}
-
 /* ---- folders that the source no longer has ---- */
 
 static int unvisited_list(struct handing *x, json_t *names)
 {
-    for (size_t asked = 0; json_array_size(names) == asked && (x->node_maps || !asked); asked += IMPORT_UNVISITED_MAX) {
+    for (size_t asked = 0; json_array_size(names) == asked; asked += IMPORT_UNVISITED_MAX) {
         struct admin_answer a;
         json_t *line = json_pack("{s:b, s:I}", "unvisited", true, "skip", (json_int_t)asked);
         int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
@@ -295,11 +240,7 @@ static struct mailbox_run runs_merge(struct handing *x, size_t first)
 int handing_reconcile(struct handing *x)
 {
     int rc = 0;
-    if (x->unknown)
-        return 0;
-    if (!x->node_maps && x->h->present)
-        handing_uncompared_report(x);
-    for (size_t i = 0; i < x->source->mailbox_n && rc == 0 && x->node_maps; i++)
+    for (size_t i = 0; i < x->source->mailbox_n && rc == 0; i++)
         if (x->runs[i].box)
             rc = run_reconcile(x, runs_merge(x, i));
     return rc ? rc : gone_reconcile(x);

@@ -52,7 +52,6 @@ int handing_source_name(struct handing *x)
     int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
     if (rc)
         return rc;
-    x->map_is_saved = json_get_bool(a.data, "saved");
     x->h->quota_bytes = json_get_int(a.data, "quota");
     admin_answer_close(&a);
     return 0;

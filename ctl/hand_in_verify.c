@@ -107,11 +107,10 @@ static void note(struct handing *x, const char *reason)
 int handing_verify(struct handing *x, const json_t *target, size_t known)
 {
     const struct source *source = x->source;
-    const json_t *mirrored = json_object_get(target, "mirrored");
     struct sampling s = {.x = x};
     json_int_t next = json_get_int(target, "next");
     bool follows = json_get_bool(target, "follows");
-    if (next <= 1 || (follows && mirrored && json_integer_value(mirrored) == 0))
+    if (next <= 1 || (follows && x->run.mirrored == 0))
         return 0; /* there is no mail that could be another source's */
     if (source->message_n == 0) {
         x->run.uidvalidity = 0; /* its UIDNEXT may be another mailbox's */
@@ -124,8 +123,7 @@ int handing_verify(struct handing *x, const json_t *target, size_t known)
     bool is_behind = source->uidnext && source->uidnext < next && source->message[source->message_n - 1].uid < next - 1;
     if (is_mapped_server && !source->config.last && !is_behind && known == source->message_n && hand_in_is_job(x->h->o))
         return 0; /* nothing is new, and the job's last pass verifies it */
-    bool can_compare = json_get_bool(target, "verifies");
-    int rc = can_compare ? samples_compare(&s, known, !follows && !is_mapped_server) : 0;
+    int rc = samples_compare(&s, known, !follows && !is_mapped_server);
     if (rc)
         return rc;
     bool is_confirmed = s.has_same || (s.has_moved && !s.has_unknown) || (is_mapped_server && s.n == 0 && !is_behind);
@@ -133,7 +131,7 @@ int handing_verify(struct handing *x, const json_t *target, size_t known)
         x->run.uidvalidity = 0;
         note(x, "the source has the UIDVALIDITY of an earlier import, but does not match it: messages are recognized "
                 "by content and get new UIDs");
-    } else if (can_compare && !is_confirmed) {
+    } else if (!is_confirmed) {
         x->run.uidvalidity = 0;
         note(x, "no message confirms that this is the source imported earlier: messages are recognized by content and "
                 "get new UIDs");

@@ -253,8 +253,7 @@ static json_int_t differences(const struct hand_in *h)
 /* Apart from what is left behind. */
 static bool is_complete(const struct hand_in *h)
 {
-    return h->status == 0 && !h->is_partial && !h->is_uncompared && differences(h) == h->skipped &&
-           !flag(h->o, "check") && !h->new_since_ms;
+    return h->status == 0 && !h->is_partial && differences(h) == h->skipped && !flag(h->o, "check") && !h->new_since_ms;
 }
 
 /* --check. The table's quota is the one that an import would set. */

@@ -82,7 +82,7 @@ static void more_add(json_t *more, size_t position, const struct keyword_set *sl
     json_array_append_new(more, entry);
 }
 
-json_t *import_follow_json(const struct source *s, size_t first, size_t n, uint32_t from, uint32_t to)
+json_t *import_follow_json(const struct source *s, size_t first, size_t n)
 {
     json_t *told = json_array(), *names = json_array(), *more = json_array(), *ids = json_array();
     for (size_t i = first; i < first + n; i++) {
@@ -96,6 +96,5 @@ json_t *import_follow_json(const struct source *s, size_t first, size_t n, uint3
         json_t *name = json_string(s->keyword[k]);
         json_array_append_new(names, name ? name : json_null());
     }
-    return json_pack("{s:o, s:I, s:I, s:o, s:o, s:o}", "follow", told, "from", (json_int_t)from, "to", (json_int_t)to,
-                     "keywords", names, "more", more, "ids", ids);
+    return json_pack("{s:o, s:o, s:o, s:o}", "follow", told, "keywords", names, "more", more, "ids", ids);
 }

@@ -13,7 +13,7 @@ unsigned import_keyword_count(const struct source_message *m);
 
 /* How many of the `most` messages from position `first` on fit into one "follow" request. */
 size_t import_follow_count(const struct source *s, size_t first, size_t most);
-/* The "follow" request for n messages from position `first` on, which are all that the source has of the UIDs from…to. */
-json_t *import_follow_json(const struct source *s, size_t first, size_t n, uint32_t from, uint32_t to);
+/* The "follow" request for n messages from position `first` on. */
+json_t *import_follow_json(const struct source *s, size_t first, size_t n);
 
 #endif

@@ -34,24 +34,6 @@ static int file_send(struct connection *c, const char *verb, bool dry_run, struc
     return remote_request(c, "POST", slice_str(target), c->remote->request, answer_r, e);
 }
 
-/* Older nodes have no such field, and give the number only in a note. */
-static json_int_t passwords_kept(const json_t *result)
-{
-    static const char start[] = "The file's password or hash is not used for ";
-    const json_t *notes = json_object_get(result, "notes");
-    const json_t *field = json_object_get(result, "passwords_kept");
-    uint64_t n = 0;
-    if (field)
-        return json_integer_value(field);
-    for (size_t i = 0; i < json_array_size(notes); i++) {
-        struct slice note = slice_str(json_string_value(json_array_get(notes, i)));
-        struct slice rest = slice_from(note, strlen(start));
-        if (slice_istarts(note, slice_str(start)))
-            (void)slice_u64(slice_word(&rest), INT64_MAX, &n);
-    }
-    return (json_int_t)n;
-}
-
 static int plan_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
                      struct err_detail *e)
 {
@@ -68,9 +50,10 @@ static int plan_step(struct connection *c, const char *verb, json_t *args, struc
         "{s:O?, s:O?, s:O?, s:O?, s:O?, s:I, s:O*, s:O*, s:O*, s:O*}", "changes", json_object_get(r->result, "to_make"),
         "wrong", json_object_get(r->result, "error_count"), "passwords",
         json_object_get(r->result, "generates_passwords"), "question", json_object_get(r->result, "question"),
-        "preview", json_object_get(r->result, "preview"), "passwords_kept", passwords_kept(r->result), "one_zone",
-        json_object_get(r->result, "one_zone"), "error_details", json_object_get(r->result, "error_details"),
-        "withheld", json_object_get(r->result, "withheld"), "incomplete", json_object_get(r->result, "incomplete")));
+        "preview", json_object_get(r->result, "preview"), "passwords_kept", json_get_int(r->result, "passwords_kept"),
+        "one_zone", json_object_get(r->result, "one_zone"), "error_details",
+        json_object_get(r->result, "error_details"), "withheld", json_object_get(r->result, "withheld"), "incomplete",
+        json_object_get(r->result, "incomplete")));
     return 0;
 }
 

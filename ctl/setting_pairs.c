@@ -50,9 +50,7 @@ static int pair_check(struct options *o, json_t *previews, struct err_detail *e)
     rc = rc ? rc : pair_ask(o, ADMIN_PREVIEW_PREFIX "settings set", previews, e);
     if (rc)
         return rc;
-    const char *refusal = json_get_string(json_array_get(previews, json_array_size(previews) - 1), "refusal");
-    if (!refusal)
-        return err_set(e, ERR_VERSION, "the node's release cannot check values in advance: use NAME VALUE");
+    const char *refusal = json_get_text(json_array_get(previews, json_array_size(previews) - 1), "refusal");
     return refusal[0] ? err_set(e, ERR_INVALID, "%s", refusal) : 0;
 }
 

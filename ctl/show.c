@@ -194,7 +194,6 @@ static void status_head(const json_t *data, struct buf *out)
         buf_append_str(out, "This node lets users read without a quorum; see: mailctl node read-only\n\n");
 }
 
-/* `age` is NULL if maild is of a release that does not report it. */
 static void age_foot(const char *title, const json_t *age, struct buf *out)
 {
     if (json_is_null(age)) {

@@ -35,7 +35,6 @@ static const char help[] =
     "        [--check]          Only compare the token with this node, which may be running. Exit codes: 0 a member "
     "of\n"
     "                           the token's cluster, 1 of another one, 3 of none, 4 cannot tell.\n"
-    "        [--check --strict] Also exit with 1 for a token that names neither a cluster nor a member.\n"
     "        [--show-config]    Only print the members' listeners, PROXY and filter settings, for this maild.conf.\n"
     "  maild check              Verify the metadata store, the body index and all message bodies. The node may be\n"
     "                           running. Exit codes: 0 intact, 1 not checked, 3 metadata corrupt, 4 index corrupt,\n"
@@ -75,7 +74,7 @@ struct arguments {
     const char *config, *folder, *skipped;
     struct restore_options from;
     bool check_config, check, join, recover, lead, reset, yes, restore, skip, convert;
-    bool join_check, strict, show_config;
+    bool join_check, show_config;
 };
 
 static int usage(const char *what, const char *which)
@@ -126,8 +125,6 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
             a->join = true;
         else if (a->join && !a->show_config && strcmp(argv[i], "--check") == 0)
             a->join_check = true;
-        else if (a->join_check && strcmp(argv[i], "--strict") == 0)
-            a->strict = true;
         else if (a->join && !a->join_check && strcmp(argv[i], "--show-config") == 0)
             a->show_config = true;
         else if (a->join && !a->token && strcmp(argv[i], "--token") == 0 && i + 1 < argc)
@@ -264,7 +261,7 @@ int main(int argc, char **argv)
     } else if (a.convert) {
         code = convert_command(c, a.folder, a.lead);
     } else if (a.join) {
-        code = a.join_check ? join_check_command(c, a.strict) : join_command(c, a.token);
+        code = a.join_check ? join_check_command(c) : join_command(c, a.token);
     } else {
         code = run_node(c);
     }

@@ -3,16 +3,13 @@
  *
  * A restored or recovered cluster inherits its ID and keys, so its name is the ID and the time of that renewal:
  *
- *   cluster=ID[.SECONDS],HOST:PORT,.../SECRET
- *
- * Releases before 0.7.0 take the name for an address that does not work, and go on to the next one. */
+ *   cluster=ID[.SECONDS],HOST:PORT,.../SECRET */
 #ifndef REPLICATION_JOINING_H
 #define REPLICATION_JOINING_H
 
 #include "base/buf.h"
 #include "base/err.h"
 
-struct identity_token;
 struct replication;
 
 #define JOIN_TOKEN_NAME_PREFIX "cluster="
@@ -24,14 +21,10 @@ enum join_verdict {
     JOIN_NO_MEMBER,
     JOIN_SAME_CLUSTER,
     JOIN_OTHER_CLUSTER, /* with the reason in `e` */
-    JOIN_UNRELATED,     /* the same, unless all addresses have changed: the token has no name, and names no member */
     JOIN_UNVERIFIED,    /* the token has no name, or the node has no metadata store yet */
 };
-/* Is the node in data_dir a member of the token's cluster? `token` may be empty. live: as for store_setting_peek. Asks other
- * nodes only about a token that has no name and names no member. */
+/* Is the node in data_dir a member of the token's cluster? `token` may be empty. live: as for store_setting_peek. */
 enum join_verdict join_token_check(const char *data_dir, bool live, const char *token, struct err_detail *e);
-/* Does a node at one of its addresses accept the token? It stays valid. Blocks, like replication_join. */
-bool join_token_is_pending(const struct identity_token *t);
 
 /* What this node answers to invited nodes that ask for its configuration; copied. Any thread. */
 void replication_config_share(struct replication *r, struct slice text);

@@ -21,7 +21,7 @@
 /* Two parallel lists, as they are sent to other nodes. All zero: no problems. */
 struct member_problems {
     char texts[1024]; /* separated by "; " */
-    char codes[256];  /* separated by " "; empty if the member runs a release before 0.4.0 */
+    char codes[256];  /* separated by " " */
 };
 
 /* Appends a problem, unless its text is empty or it does not fit. Semicolons in the text become commas. */

@@ -279,10 +279,10 @@ struct member_load {
 };
 /* The limits in a node's configuration file that decide whether it accepts a message, and should be equal on all nodes. */
 struct member_limits {
-    bool known; /* false: the node did not answer, or its release does not report them */
+    bool known; /* false: the node did not answer */
     uint64_t state_max_bytes, message_max_bytes, recipients_max;
     bool no_clients, no_deliveries, no_lead; /* duties that it is relieved of; these may differ */
-    bool no_filter; /* it accepts inbound mail without a content filter; releases before 0.5.0 do not report that */
+    bool no_filter;                          /* it accepts inbound mail without a content filter */
 };
 /* The background scrub of a node's message bodies. Times are by that node's wall clock. */
 struct scrub_status {

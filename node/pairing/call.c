@@ -212,8 +212,8 @@ int pair_job_call(struct frame *job, struct pair_call *call)
     pthread_mutex_lock(&p->lock);
     bool is_silent = pair_peer_is_silent(peer);
     pthread_mutex_unlock(&p->lock);
-    if (is_silent)
-        return result_set(call, ERR_UNAVAILABLE, TEXT_SILENT);
+    if (is_silent || peer->is_too_old)
+        return result_set(call, ERR_UNAVAILABLE, is_silent ? TEXT_SILENT : TEXT_TOO_OLD);
     peer->refs++;
     pair_peer_call(job, peer, call);
     pair_peer_unref(peer);

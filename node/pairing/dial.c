@@ -120,8 +120,8 @@ struct pair_dial *pair_dial_start(struct services *s, struct loop *loop, uint64_
     struct dial_plan plan = {.service = service, .deadline_ms = clock_steady_ms() + PAIR_TIMEOUT_MS};
     pthread_mutex_lock(&p->lock);
     struct peer *peer = pair_peer_of(p, cluster);
-    bool is_paired = peer || p->stopping;
-    if (peer && !pair_peer_is_silent(peer)) {
+    bool is_paired = peer || p->stopping, is_too_old = peer && peer->is_too_old;
+    if (peer && !is_too_old && !pair_peer_is_silent(peer)) {
         plan.key = pair_key_of(peer);
         plan.endpoint_n = pair_endpoints_order(peer, plan.endpoints);
     }
@@ -129,5 +129,7 @@ struct pair_dial *pair_dial_start(struct services *s, struct loop *loop, uint64_
     struct pair_dial *d = pair_dial_plan(p, loop, &plan, done, arg);
     if (!is_paired)
         d->status = err_set(&d->why, ERR_DENIED, TEXT_NOT_PAIRED);
+    else if (is_too_old)
+        d->status = err_set(&d->why, ERR_UNAVAILABLE, TEXT_TOO_OLD);
     return d;
 }

@@ -15,6 +15,7 @@ enum pair_preface { PREFACE_CALLS = 0xc1, PREFACE_STREAM = 0xc2 }; /* neither be
 #define SERVICE_CALLS "calls"
 #define TEXT_SILENT "no node of the other cluster answers"
 #define TEXT_STOPPING "this node is stopping"
+#define TEXT_TOO_OLD "one of the paired clusters runs a release before 0.8.0, or has not finalized its upgrade to it"
 #define TEXT_NOT_PAIRED "the clusters are not paired"
 enum { REGISTRATIONS_MAX = 48, KEY_NAME_SIZE = 17 };
 
@@ -35,6 +36,7 @@ struct peer {
     struct endpoint endpoints[PAIR_ADDRESSES_MAX];
     unsigned endpoint_n, next_endpoint;
     int poll_status;
+    bool is_too_old; /* until it is upgraded, it is only polled */
 
     bool is_revoked;
     struct list idle, waiting; /* call.c: channels, and calls that wait for one */
@@ -42,7 +44,7 @@ struct peer {
     char preferred[2][PAIR_ADDRESS_SIZE]; /* the node that answered last, by pair_call.to_leader */
 
     bool is_polling, accepts_tokens; /* from here on: poll.c */
-    int64_t poll_due_ms, sync_due_ms, failing_since_ms;
+    int64_t poll_due_ms, format_due_ms, sync_due_ms, failing_since_ms;
     unsigned rejection_n;                /* consecutive polls in which it has rejected the key */
     uint64_t synced_theirs, synced_ours; /* both generations at the last route exchange */
     size_t domain_n;
@@ -98,6 +100,8 @@ void pair_peers_reload(struct pairing *p);
 struct peer *pair_peer_new(const char *secret, struct slice addresses);
 void pair_peer_unref(struct peer *peer);
 struct peer *pair_peer_of(struct pairing *p, uint64_t cluster); /* other threads hold the lock */
+/* Any thread, without the lock. */
+bool pair_is_too_old(struct pairing *p, uint64_t cluster);
 /* With the lock: the endpoints, in the order in which to try them. */
 unsigned pair_endpoints_order(struct peer *peer, struct endpoint order_r[PAIR_ADDRESSES_MAX]);
 /* With the lock: an attempt would only wait for a timeout. */
@@ -180,6 +184,7 @@ int pair_caller_record(struct pair_request *r, struct store_view *v, struct pair
 struct peer_status {
     uint64_t cluster, generation;
     bool accepts_tokens;
+    uint32_t format; /* 0: release 0.8.0 does not send it */
     struct slice addresses;
 };
 int pair_status_get(struct frame *job, struct peer *peer, struct arena *a, struct peer_status *status_r,

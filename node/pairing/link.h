@@ -11,6 +11,8 @@ enum { PAIR_PAYLOAD_MAX = 16 << 20, PAIR_METHOD_MAX = 31, PAIR_TIMEOUT_MS = 1000
 
 /* ---- calls ---- */
 
+#define MOVE_METHOD_CHECK "move.check" /* node/pairing/move/check.h; the poll uses it too */
+
 /* A call reaches a handler at most once. It cannot be canceled, so it and its request must stay until it has ended. */
 struct pair_call {
     uint64_t cluster;
@@ -20,8 +22,8 @@ struct pair_call {
     unsigned timeout_ms; /* 0: PAIR_TIMEOUT_MS */
 
     /* If `answered`, the handler's result. Otherwise ERR_TIMEOUT: the outcome is unknown; or, and then no handler ran:
-     * ERR_UNAVAILABLE (at once if the cluster is known to be down), ERR_DENIED (not paired), ERR_VERSION (no such method),
-     * ERR_TOOBIG, ERR_CANCELED. */
+     * ERR_UNAVAILABLE (at once if the cluster is known to be down or too old), ERR_DENIED (not paired), ERR_VERSION (no such
+     * method), ERR_TOOBIG, ERR_CANCELED. */
     int status;
     bool answered;
     struct buf reply; /* also with an error of the handler; the caller closes it */

@@ -55,6 +55,15 @@ struct peer *pair_peer_of(struct pairing *p, uint64_t cluster)
     return NULL;
 }
 
+bool pair_is_too_old(struct pairing *p, uint64_t cluster)
+{
+    pthread_mutex_lock(&p->lock);
+    const struct peer *peer = pair_peer_of(p, cluster);
+    const bool is_too_old = peer && peer->is_too_old;
+    pthread_mutex_unlock(&p->lock);
+    return is_too_old;
+}
+
 static struct peer *peer_ensure(struct pairing *p, const struct pair_record *r, const char *secret)
 {
     LIST_EACH(it, next, &p->peers) {

@@ -1,8 +1,9 @@
 /* Every node polls every peer, to know whether it answers. The leader also stores the peer's addresses and routes. Addresses are
  * only ever learned from a known address, so a copy of the peer that is restored elsewhere attracts no traffic. Main loop.
  *
- * METHOD_STATUS returns u64 cluster, u64 generation, u8 it accepts OAuth tokens, u32 length and addresses. */
+ * METHOD_STATUS returns u64 cluster, u64 generation, u8 it accepts OAuth tokens, u32 length and addresses, u32 active format. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/cluster/problems.h"
 #include "node/pairing/internal.h"
@@ -15,6 +16,7 @@ enum {
     PROBLEM_AFTER_MS = 5000,
     REJECTIONS_MIN = 5, /* a node that starts rejects a valid key too */
     IDLE_MS = 30000,
+    FORMAT_RETRY_MS = 5000,
     DOMAINS_PER_MS = 10, /* a long list is fetched less often */
 };
 
@@ -33,6 +35,7 @@ int pair_status_serve(struct pair_request *r)
         buf_put_u64(&r->reply, p->generation);
         buf_put_u8(&r->reply, p->accepts_tokens);
         buf_put_bytes(&r->reply, pair_own_addresses(&arena, v, caller.advertised, SIZE_MAX));
+        buf_put_u32(&r->reply, store_view_format(v));
     }
     store_view_close(&v);
     arena_close(&arena);
@@ -49,6 +52,7 @@ int pair_status_get(struct frame *job, struct peer *peer, struct arena *a, struc
     status_r->generation = read_u64(&in);
     status_r->accepts_tokens = read_u8(&in);
     status_r->addresses = arena_copy(a, read_bytes(&in, in.in.n));
+    status_r->format = read_u32(&in);
     buf_close(&call.reply);
     if (rc)
         return err_set(e, rc, "%s", call.why.text);
@@ -93,6 +97,32 @@ static void routes_update(struct frame *job, struct pairing *p, struct peer *pee
     peer->sync_due_ms = clock_steady_ms() + (int64_t)(peer->domain_n / DOMAINS_PER_MS);
 }
 
+/* A peer that sends its format is recent enough. Release 0.8.0 reveals it only in the check of a move, which changes nothing. A peer that
+ * has not answered yet is trusted, so that no restart interrupts the mail between healthy clusters. */
+static void format_check(struct frame *job, struct peer *peer, uint32_t format)
+{
+    bool is_too_old = false;
+    if (!format) {
+        if (clock_steady_ms() < peer->format_due_ms)
+            return;
+        struct pair_call call = {.method = MOVE_METHOD_CHECK,
+                                 .request = SLICE_LITERAL("{\"domain\":\"format.invalid\",\"format\":7}"),
+                                 .timeout_ms = POLL_TIMEOUT_MS};
+        const int rc = pair_peer_call(job, peer, &call);
+        json_t *findings = json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
+        for (size_t i = 0; i < json_array_size(findings); i++)
+            is_too_old |= strcmp(json_get_text(json_array_get(findings, i), "kind"), "format") == 0;
+        json_decref(findings);
+        buf_close(&call.reply);
+        peer->format_due_ms = rc || is_too_old ? clock_steady_ms() + FORMAT_RETRY_MS : INT64_MAX;
+        if (rc)
+            return;
+    }
+    pthread_mutex_lock(&job->services->pairing->lock);
+    peer->is_too_old = is_too_old;
+    pthread_mutex_unlock(&job->services->pairing->lock);
+}
+
 static void outcome_note(struct pairing *p, struct peer *peer, int status)
 {
     if (status && !peer->poll_status) {
@@ -122,8 +152,12 @@ static void poll_run(struct frame *job, void *arg)
     int rc = pair_status_get(job, peer, &arena, &status, &peer->why);
     if (!p->stopping && !peer->is_revoked)
         outcome_note(p, peer, rc);
-    if (rc == 0)
+    if (rc == 0) {
         peer->accepts_tokens = status.accepts_tokens;
+        format_check(job, peer, status.format);
+    } else {
+        peer->format_due_ms = 0; /* it may return from a backup */
+    }
     if (rc == 0 && p->is_leader && !peer->is_revoked) {
         addresses_store(job, peer, &arena, status.addresses);
         routes_update(job, p, peer, status.generation);
@@ -181,6 +215,10 @@ void pair_poll_tick(struct pairing *p, struct peer *peer, struct member_problems
                             peer->id.name);
     if (peer->poll_status && now_ms - peer->failing_since_ms > PROBLEM_AFTER_MS)
         member_problems_add(problems, PROBLEM_PAIR_UNREACHABLE, "cannot reach the paired cluster %s", peer->id.name);
+    else if (peer->is_too_old)
+        member_problems_add(problems, PROBLEM_PAIR_TOO_OLD,
+                            "the paired cluster %s is too old: it needs release 0.8.0 or later, finalized",
+                            peer->id.name);
     else if (p->is_leader && peer->trouble_n > 1)
         member_problems_add(problems, PROBLEM_PAIR_ROUTES, "cannot route all domains of the paired cluster %s: %.300s",
                             peer->id.name, peer->trouble.text);

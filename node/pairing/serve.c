@@ -49,6 +49,8 @@ static int admit(struct served *s, const struct registration *method, bool to_le
         replication_now(r->services->replication, &now);
     if (!method || !is_allowed(s, method->method))
         return err_set(&r->why, ERR_VERSION, "the other cluster does not support this request");
+    if (pair_is_too_old(r->services->pairing, r->cluster))
+        return err_set(&r->why, ERR_UNAVAILABLE, TEXT_TOO_OLD);
     if (!now.writable || now.syncing || !now.level || (to_leader && !now.is_leader))
         return err_set(&r->why, ERR_UNAVAILABLE, "the other cluster has no leader that can be reached");
     return 0;

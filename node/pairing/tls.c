@@ -214,7 +214,8 @@ static void handshake_failed(void *arg, int status, const char *why)
 static void handshake_done(void *arg)
 {
     struct guard *g = arg;
-    if (!SSL_session_reused(stream_ssl(g->stream)) || !g->key.secret[0] || !enlist(g, false)) {
+    if (!SSL_session_reused(stream_ssl(g->stream)) || !g->key.secret[0] ||
+        (g->service && pair_is_too_old(g->pairing, g->key.cluster)) || !enlist(g, false)) {
         handshake_failed(g, ERR_DENIED, "");
         return;
     }

@@ -32,7 +32,7 @@ int64_t admin_answer_find(struct slice in);
 /* A line's JSON object, NULL when it is none, or nested too deep. The caller's to let go of. */
 json_t *admin_object_parse(struct slice line);
 
-/* Before the name of a verb, it asks for the verb's preview. Releases without previews know no such verb, and so run nothing. */
+/* Before the name of a verb, it asks for the verb's preview. A node that lacks the preview knows no such verb, and so runs nothing. */
 #define ADMIN_PREVIEW_PREFIX "preview "
 /* The verb after that prefix; NULL if the name has no such prefix, or the verb no preview. */
 const struct admin_verb *admin_preview_find(const char *name);
@@ -41,8 +41,7 @@ struct admin_request {
     const struct admin_verb *verb;
     json_t *args; /* object; checked against verb->args */
     char by[64];  /* who asks, as mailctl says: whoever may use the socket may say anything. "": nobody says */
-    /* How mailctl sees the ADMIN_PATH argument; "": not sent. It is not among the args, because a maild of an earlier release
-     * rejects unknown arguments but ignores unknown members of the request. */
+    /* How mailctl sees the ADMIN_PATH argument; "": not sent. */
     char path_identity[PATH_IDENTITY_MAX];
     bool preview; /* the verb's preview is wanted, and the verb must not run */
 };

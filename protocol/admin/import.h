@@ -1,11 +1,11 @@
 /* What mailctl import says to a node, and is answered. The request `import` with an account makes the connection an import's:
  * lines as in codec.h, each answered in its turn; behind a line with messages come their octets, one after the other. Blocking, at
- * both ends. The request itself is answered with {"message_max":52428800,"maps":true}. Releases before 0.6.0 send no "maps", and know
- * neither "source", "have" nor "reconcile".
+ * both ends. The request itself is answered with {"message_max":52428800,"maps":true}.
+ * Only the mailctl of 0.8.0 reads "maps", "saved", "dry" and "verifies".
  *
  *   {"source":"imaps://old.example.org ann"}
  *       first: the address by which the account's message map knows the source (node/transfer/import/map.h)
- *       ► {"saved":true,"quota":0}   saved: the map outlasts this run
+ *       ► {"saved":true,"quota":0}
  *   {"mailbox":"Sent","use":5,"subscribed":true,"uidvalidity":1466,"look":false}
  *       all that follows is about this mailbox, which is made if it is not there (look: nothing is changed).
  *       uidvalidity 0: the messages there have no UIDs. With "new_only":true, an existing mailbox keeps its subscription
@@ -13,22 +13,17 @@
  *         have changed the mailbox. "mapped":true if the map knows this source and UIDVALIDITY.
  *         "first":9 answers new_only: lower UIDs went to a mailbox that was since renamed or deleted here; 0: not known.
  *         "own_subscription":true if the subscription differs from the source's, and stays so.
- *         "kept":12, if keeps is false: the source's UIDs below that were preserved.
  *         "dry":true answers look: the lines below are answered as usual but change nothing. With "compares":true, messages
- *         are recognized by their content, so it is worth sending them. Releases before 0.4.0 send none of the three
- *         "verifies":true, if next is above 1: the node answers "shared" and "sample". Releases before 0.4.0 do not
- *         "mirrored":40, if UIDs were taken over before: the number of messages if only imports have changed the mailbox, else
- *         0. Releases before 0.5.0 do not send it
+ *         are recognized by their content, so it is worth sending them.
+ *         "verifies":true, if next is above 1: the node answers "shared" and "sample"
+ *         "mirrored":40, if UIDs were taken over before: the number of messages if only imports have changed the mailbox, else 0
  *   {"shared":[17,18,…]}
  *       at most IMPORT_FOLLOW_MAX UIDs below next
  *       ► {"at":[0,…]}   positions of those that the mailbox has, or that it can only recognize by content
  *   {"messages":[{…}],"sample":true}
  *       one message with such a UID, which is compared and not stored
  *       ► {"verdict":"same"}   or "different". If the mailbox may have had it: "moved" if the account has it elsewhere or
- *         retains it as deleted (since 0.5.0), else "unknown"
- *   {"survey":[17,18,…],"from":1,"to":4000}
- *       only without "source": what the source has of the UIDs from `from` to `to`, at most IMPORT_FOLLOW_MAX. Changes nothing
- *       ► {"missing":3,"last_missing":16,"large":false}   as for "reconcile", since the last line with from 1
+ *         retains it as deleted, else "unknown"
  *   {"have":[1278455344230334865,…]}
  *       at most IMPORT_FOLLOW_MAX ids, which name a message in all folders of the source
  *       ► {"sizes":[812,0,…]}   0: the node cannot copy it from another mailbox
@@ -37,14 +32,12 @@
  *       hash, in hex, of the text that releases before 0.4.0 made of the same message. With "id" and "copy":true, no octets follow
  *       ► {"added":1,"bytes":812,"present":0,"refused":[{"at":0,"error":"…","added":false}]}   durable on a majority, or refused
  *       An error ends the connection, unless it is that of a quota
- *   {"follow":[17,1,0,…],"from":1,"to":4000,"keywords":["$Forwarded"],"ids":[…]}
- *       what is there of the UIDs from `from` to `to`: UID, flags, bits of keywords in turn. Changes no mail.
+ *   {"follow":[17,1,0,…],"keywords":["$Forwarded"],"ids":[…]}
+ *       what the source has of the UIDs below next: UID, flags, bits of keywords in turn. Changes no mail.
  *       The bits stand for the first IMPORT_KEYWORD_BITS keywords. An optional "more":[[0,64,70],…] lists the others: the
  *       position of a message in this line, then positions in "keywords"
  *       ► {"lacks":[18]}   those that never came, or that only their text identifies. With new_only, "lacks_keywords":true
  *         if such a run had keywords refused: "reconcile" then tries these again, and changes no other mail
- *       Without "source", "follows":true applies flags and deletions at once, if only imports have changed the mailbox
- *       ► {"lacks":[18],"changed":1,"expunged":0,"follows":true}
  *   {"late":true}
  *       the messages from here on are such ones: they get UIDs of the mailbox's own
  *       ► {}
@@ -56,7 +49,7 @@
  *       after the last mailbox: compares one with what "follow" and "messages" have listed. gone: it is unvisited. apply: changes
  *       flags, and removes a gone mailbox that ends up empty. deletions: also expunges. overwrite: the source wins conflicts
  *       ► the numbers of messages afterwards:
- *           flags          lack a flag change of the source; since 0.7.0, flags_id: a checksum of these changes;
+ *           flags          lack a flag change of the source; flags_id: a checksum of these changes;
  *                          first_flags: the source UID of the first one
  *           conflicts      have other flags, and the map does not say which side changed them
  *           stored         came from this source in earlier runs
@@ -74,10 +67,10 @@
  *   {"versions":[[KEY,VERSION]]}     at most IMPORT_FOLLOW_MAX items that the source has; with "gone":true, that it lacks after all
  *       ► {"known":[true]}           that version was imported
  *   {"items":[[KEY,VERSION,size]]}   and their texts
- *       ► {"results":[1,"why not"]}  enum import_item_outcome. Since 0.7.0 also "replaces_answers":[true,false]
+ *       ► {"results":[1,"why not"]}  enum import_item_outcome, and "replaces_answers":[true,false]
  *   {"prune":false}                  deletes unchanged items that were not named; true: even many
  *       ► {"removed":1,"withheld":0}
- *   {"person":"ann.tan@example.org"}   the user's address at the source. Since 0.7.0
+ *   {"person":"ann.tan@example.org"}   the user's address at the source
  *       ► {"addresses":[…]}          those that lead only to the account, with that one if it does
  *   {"zone":"China Standard Time"}
  *       ► {"name":"Asia/Shanghai"} or {} */

@@ -74,14 +74,12 @@ bool smtp_link_is_queue(const struct smtp *m)
     return m->link.origin == LINK_QUEUED || m->link.origin == LINK_SUBMITTED;
 }
 
-/* A peer before 0.8.0 does not say whether it forwards. What no user or relay client has submitted is a forward, or a bounce. */
 bool smtp_link_is_outdated(const struct smtp *m, struct slice recipient)
 {
     struct backend *b = m->session.backend;
     const struct smtp_origin *o = &m->tx.params.origin;
-    const bool seems_forward = m->link.origin == LINK_QUEUED && m->tx.sender[0];
-    return smtp_link_is_queue(m) && b->delivery->paired->has_new_owner(b, m->link.cluster, recipient, o->age_ms,
-                                                                       o->has_age ? o->is_forward : seems_forward);
+    return smtp_link_is_queue(m) &&
+           b->delivery->paired->has_new_owner(b, m->link.cluster, recipient, o->age_ms, o->is_forward);
 }
 
 static bool is_resent(struct slice header)
@@ -107,7 +105,7 @@ static bool has_one_address(struct slice header)
     return fields == 1 && n == 1;
 }
 
-/* Every release adds Resent-From to mail on behalf of another author. Without it, a user's From can be foreign only by the peer's
+/* The peer adds Resent-From to mail on behalf of another author. Without it, a user's From can be foreign only by the peer's
  * queue.sender, which does not hold here. */
 bool smtp_link_needs_check(const struct smtp *m, struct slice header)
 {

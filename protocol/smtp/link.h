@@ -4,10 +4,10 @@
  *   XLINK queued                                        its queue; it has checked the mail
  *   XLINK submitted                                     the same, and it has authenticated the envelope senders
  *
- * A queue adds each message's submitter and sender verdict to MAIL (origin.h), if EHLO offers that. Release 0.6.0 does neither.
+ * A queue adds each message's submitter and sender verdict to MAIL (origin.h), if EHLO offers that.
  *
  * The MAIL parameter XRELAY asks this cluster to relay for that client, by its own relay.networks, with a sender of its own domains.
- * 553 refuses the sender. 555 says that the client may not relay, and is also the reply of release 0.6.0.
+ * 553 refuses the sender. 555 says that the client may not relay.
  *
  * Such a session relays nothing else, and never passes a transaction on to a third cluster. The session's thread. */
 #ifndef SMTP_LINK_H

@@ -12,10 +12,8 @@ void smtp_origin_write(const struct smtp_origin *o, struct buf *out)
     buf_put_u8(&plain, (uint8_t)o->verdict.result);
     buf_put_bytes(&plain, slice_str(o->submitter));
     buf_put_bytes(&plain, slice_str(o->verdict.signers));
-    if (o->has_age) {
-        buf_put_u8(&plain, o->is_forward);
-        buf_put_u64(&plain, (uint64_t)o->age_ms);
-    }
+    buf_put_u8(&plain, o->is_forward);
+    buf_put_u64(&plain, (uint64_t)o->age_ms);
     char *text = mem_alloc(2 * buf_len(&plain) + 1);
     hex_encode(buf_slice(&plain), text);
     buf_printf(out, " " SMTP_ORIGIN "=%s", text);
@@ -40,7 +38,6 @@ bool smtp_origin_parse(struct slice value, struct smtp_origin *o_r)
             verdict_signer_add(&o_r->verdict, slice_word(&signers));
         o_r->is_forward = read_u8(&in) == 1;
         o_r->age_ms = (int64_t)(read_u64(&in) & INT64_MAX);
-        o_r->has_age = !in.failed;
     }
     mem_free(plain);
     return is_valid;

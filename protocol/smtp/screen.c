@@ -331,7 +331,6 @@ static void recipient_prepare(struct smtp_transaction *t, const struct smtp_reci
     memset(s->outcomes, 0, r->n + r->foreign_all_n + 1);
 }
 
-/* A peer without XORIGIN vouches only for the envelope sender. */
 static void link_sender_set(struct smtp *m, struct sender_identity *sender)
 {
     const struct smtp_origin *o = &m->tx.params.origin;
@@ -339,11 +338,7 @@ static void link_sender_set(struct smtp *m, struct sender_identity *sender)
     sender->envelope_authenticated = smtp_link_vouches(m);
     if (sender->envelope_authenticated)
         smtp_forwards_allow_bounce(&m->tx);
-    if (o->kind == SMTP_ORIGIN_UNKNOWN)
-        sender->author_logged_in =
-            sender->envelope_authenticated && !m->passage.checked && slice_ieq(author, slice_str(m->tx.sender));
-    else
-        sender->author_logged_in = o->kind == SMTP_ORIGIN_USER && o->verdict.result == VERDICT_LOCAL && author.n > 0;
+    sender->author_logged_in = o->kind == SMTP_ORIGIN_USER && o->verdict.result == VERDICT_LOCAL && author.n > 0;
     sender->author_authenticated =
         sender->author_logged_in ||
         (o->kind == SMTP_ORIGIN_OTHER && author.n > 0 &&

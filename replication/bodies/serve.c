@@ -183,6 +183,7 @@ static void body_get(struct conn *c, uint64_t request, struct slice payload)
     struct reader r = {.in = payload};
     struct slice hash = read_exact(&r, BODY_HASH_SIZE);
     uint64_t from = read_u64(&r);
+    bool hot_only = read_u8(&r);
     if (r.failed || c->reads_queued >= BULK_READS_QUEUED_MAX) {
         conn_answer(c, request, r.failed ? ERR_PROTOCOL : ERR_BUSY);
         return;
@@ -193,7 +194,7 @@ static void body_get(struct conn *c, uint64_t request, struct slice payload)
     j->request = request;
     memcpy(j->hash.b, hash.p, BODY_HASH_SIZE);
     j->from = from;
-    j->hot_only = r.in.n > 0 && read_u8(&r);
+    j->hot_only = hot_only;
     c->refs++;
     c->reads_queued++;
     list_append(&c->reads, &j->item);

@@ -56,7 +56,7 @@ static void lost_end(struct replication *r, uint64_t last, uint64_t told)
     core_fatal(r, ERR_CORRUPT, why);
 }
 
-/* Of an earlier build: nothing. Of another term than ours: its leader may have cut our log since. */
+/* An index of another term than ours proves nothing, because its leader may have cut our log since. */
 void acked_check(struct replication *r, struct slice payload)
 {
     struct reader in = {.in = payload};

@@ -98,8 +98,6 @@ static int64_t ms_read(struct reader *in)
 struct clock_guard clock_guard_read(struct reader *in, int64_t steady_ms)
 {
     struct clock_guard g = {0};
-    if (in->in.n == 0)
-        return g;
     const uint8_t flags = read_u8(in);
     clock_guard_set(&g, ms_read(in), steady_ms);
     g.resumed = flags & FLAG_RESUMED;

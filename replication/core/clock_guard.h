@@ -29,7 +29,7 @@ void clock_guard_observe(struct clock_guard *g, int64_t median_ms, int64_t stead
 /* The time for dates and credentials, minus the monotonic clock. */
 int64_t clock_guard_date_offset(const struct clock_guard *g);
 
-/* u8 flags (1 known, 2 resumed), i64 trusted time, jump, sum of steps, downtime. Missing or invalid input reads as not known. */
+/* u8 flags (1 known, 2 resumed), i64 trusted time, jump, sum of steps, downtime. Invalid input reads as not known. */
 void clock_guard_write(const struct clock_guard *g, int64_t steady_ms, struct buf *out);
 struct clock_guard clock_guard_read(struct reader *in, int64_t steady_ms);
 

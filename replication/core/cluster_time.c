@@ -227,11 +227,9 @@ int64_t cluster_time_tell(struct replication *r)
 
 void cluster_time_told(struct replication *r, uint64_t time_ms, const struct clock_guard *guard)
 {
-    if (core_is_leader(r) || time_ms == 0 || time_ms >= INT64_MAX / 4)
+    if (core_is_leader(r) || time_ms == 0 || !guard->known)
         return;
     r->clock_guard = *guard;
-    if (!guard->known) /* the leader runs a release before 0.6.0 */
-        clock_guard_set(&r->clock_guard, (int64_t)time_ms, clock_steady_ms());
     guard_publish(r);
 }
 

@@ -36,7 +36,7 @@ void cluster_time_check(struct replication *r, struct bytes **command);
 /* As leader, after the members' answers about their clocks. False: too few have answered. */
 bool cluster_time_tick(struct replication *r, int64_t now);
 /* What the leader tells with its poll, so that every member knows the cluster's clock (replication_clock_ms): 0 when
- * it does not know. It is trusted time, which releases before 0.6.0 use for everything. */
+ * it does not know. It is trusted time. */
 int64_t cluster_time_tell(struct replication *r);
 void cluster_time_told(struct replication *r, uint64_t time_ms, const struct clock_guard *guard);
 

@@ -29,7 +29,7 @@ static uint32_t speed_of(unsigned cause, bool is_stalled)
     return cause == SLOW_NONE ? 0 : is_stalled ? GRADE_STALLED : cause == SLOW_RESERVE ? GRADE_RESERVE : GRADE_SLOW;
 }
 
-/* The offer stands in for that of a release before 0.7.0, which has no self-tests. */
+/* The offer stands in until the results of the peer's self-tests have arrived. */
 struct member_conditions conditions_of_peer(const struct peer *p, int64_t now)
 {
     const struct report *report = &p->health.report;

@@ -6,7 +6,7 @@
  * u32 + roster, u32 + keys of secrets}
  *
  * With an empty name it asks for the shared configuration, and leaves the token valid -> LINK_ANSWER {u32 status, u32 + text,
- * u32 + configuration}. Releases before 0.7.0 answer that with ERR_INVALID, as for any wrong name. */
+ * u32 + configuration}. */
 #include "replication/core/core.h"
 #include "replication/joining.h"
 

@@ -82,47 +82,12 @@ static bool has_other_member(const struct link_identity *id)
     return roster.n > (roster_find(&roster, id->node_id) ? 1U : 0U);
 }
 
-static bool names_a_member(const struct link_identity *id, const struct identity_token *t)
-{
-    struct roster roster;
-    trust_get(id->trust, &roster);
-    for (struct slice rest = slice_str(t->addresses); rest.n; rest = slice_from(rest, slice_find(rest, ',') + 1))
-        for (unsigned i = 0; i < roster.n; i++)
-            if (slice_eq(slice_first(rest, slice_find(rest, ',')), slice_str(roster.members[i].address)))
-                return true;
-    return false;
-}
-
-/* The token that a node has joined with names the members of that time. They may all have been replaced since. */
-static bool may_be_own_token(const char *data_dir, const struct link_identity *id)
-{
-    struct roster roster;
-    trust_get(id->trust, &roster);
-    for (unsigned i = 0; i < roster.n; i++)
-        if (roster.members[i].id < id->node_id)
-            return false;
-    return identity_has_joined(data_dir);
-}
-
 static enum join_verdict member_check(const char *data_dir, bool live, const struct link_identity *id,
                                       const struct identity_token *t, struct err_detail *e)
 {
     struct cluster_name name;
     uint64_t renewed_s;
     if (!name_read(t, &name)) {
-        if (t->secret[0] && identity_token_is_own(data_dir, t))
-            return JOIN_SAME_CLUSTER;
-        const bool names_no_member = t->addresses[0] && !names_a_member(id, t);
-        if (names_no_member && (identity_has_token(data_dir) || join_token_is_pending(t))) {
-            err_set(e, ERR_EXISTS, "this node did not join with that token, which names none of its cluster's members");
-            return JOIN_OTHER_CLUSTER;
-        }
-        if (names_no_member && has_other_member(id) && !may_be_own_token(data_dir, id)) {
-            err_set(e, ERR_EXISTS,
-                    "the token names none of the members of this node's cluster; if their addresses have changed since "
-                    "it was issued, use a new token or none");
-            return JOIN_UNRELATED;
-        }
         if (has_other_member(id) || identity_has_joined(data_dir))
             return JOIN_UNVERIFIED;
         err_set(e, ERR_EXISTS, "this node has created or restored a cluster of its own");

@@ -135,15 +135,10 @@ static int member_ask(struct joiner *j, const char *address)
     return j->status;
 }
 
-static bool is_named(const struct identity_token *t)
-{
-    return slice_istarts(slice_str(t->addresses), SLICE_LITERAL(JOIN_TOKEN_NAME_PREFIX));
-}
-
 static struct slice addresses_of(const struct identity_token *t)
 {
     struct slice all = slice_str(t->addresses);
-    return is_named(t) ? slice_from(all, slice_find(all, ',') + 1) : all;
+    return slice_istarts(all, SLICE_LITERAL(JOIN_TOKEN_NAME_PREFIX)) ? slice_from(all, slice_find(all, ',') + 1) : all;
 }
 
 static int next_member_ask(struct joiner *j, struct slice *addresses)
@@ -195,9 +190,7 @@ static int configs_ask(struct joiner *j, const struct identity_token *t, struct 
     if (best.n)
         rc = 0;
     else if (any_answered)
-        rc = err_set(j->e, ERR_UNAVAILABLE,
-                     "no member shares its configuration: those that answer serve no clients, or run a release before "
-                     "0.7.0");
+        rc = err_set(j->e, ERR_UNAVAILABLE, "no member shares its configuration: those that answer serve no clients");
     for (unsigned i = 0; i < n; i++)
         buf_close(&texts[i]);
     j->config = NULL;
@@ -218,18 +211,6 @@ int replication_config_fetch(const char *token, struct buf *out, struct err_deta
     return rc;
 }
 
-bool join_token_is_pending(const struct identity_token *t)
-{
-    struct err_detail e;
-    struct buf config = {0};
-    struct joiner j = {.name = "", .config = &config, .e = &e};
-    if (identity_joiner_make(t, &j.id, &e) == 0)
-        (void)members_ask(&j, t);
-    identity_close(&j.id);
-    buf_close(&config);
-    return j.answered;
-}
-
 int replication_join(const char *data_dir, const char *name, const char *token, struct err_detail *e)
 {
     struct joiner j = {.data_dir = data_dir, .name = name, .e = e};
@@ -246,7 +227,7 @@ int replication_join(const char *data_dir, const char *name, const char *token, 
         j.pair = pair;
         rc = members_ask(&j, &t);
     }
-    if (rc == 0 && is_named(&t))
+    if (rc == 0)
         identity_token_keep(data_dir, &t);
     identity_close(&j.id);
     mem_wipe(&t, sizeof t);

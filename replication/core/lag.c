@@ -73,7 +73,7 @@ static struct lag lag_until(const struct timeline *t, const struct report *has, 
 static struct lag peer_lag_until(const struct replication *r, const struct peer *p, int64_t now,
                                  const struct timeline_point *end)
 {
-    if (p->health.report_ms == 0 && p->up) /* its release sends no reports */
+    if (p->health.report_ms == 0 && p->up) /* its first report is on its way */
         return (struct lag){0};
     int64_t at_ms = now - p->health.report_ms <= 2 * (int64_t)REPORT_MS ? p->health.report_ms : now;
     return lag_until(&r->lag.timeline, &p->health.report, at_ms, end);

@@ -96,7 +96,7 @@ void reads_asked(struct replication *r, struct origin o, uint64_t from, struct s
     }
     struct read_wait *w = mem_zalloc(sizeof *w);
     *w = (struct read_wait){.r = r, .origin = o, .asker = from, .deadline_ms = clock_steady_ms() + ASK_MS};
-    w->term = read_u64(&(struct reader){.in = payload}); /* 0 from release 0.4.0, which is no leader's term */
+    w->term = read_u64(&(struct reader){.in = payload});
     list_append(&r->reads.waiting, &w->item);
 }
 
@@ -298,7 +298,7 @@ void reads_term_asked(struct replication *r, struct origin o, struct slice paylo
 {
     struct reader in = {.in = payload};
     uint64_t term = read_u64(&in);
-    bool no_lease = in.in.n > 0 && read_u8(&in);
+    bool no_lease = read_u8(&in);
     uint8_t a[9];
     put_le64(a, raft_current_term(&r->raft));
     a[8] = !in.failed && !no_lease && lease_promise(r, term);

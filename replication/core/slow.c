@@ -264,9 +264,7 @@ void slow_beat(struct replication *r, int64_t now, int64_t late_ms)
 void slow_report(struct replication *r, struct report *out)
 {
     const struct slow *s = &r->slow;
-    /* A slow node of 0.7.0 leaves all its clients to any node that says this. */
-    const bool has_space = r->offers.n == 0 || (r->offers.list[0].duties & DUTIES_WRITE);
-    out->serves = status_is_listening(r) && !atomic_load(&r->draining) && has_space;
+    out->serves = status_is_listening(r) && !atomic_load(&r->draining);
     out->doubts_disk = doubts_disk(r);
     out->cause = (uint8_t)s->cause;
     out->good_links = (uint8_t)s->good_links;

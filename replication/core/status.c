@@ -1,14 +1,14 @@
 /* What others may know: a node's own state, a table of all members, and every replica's digest at one index.
  *
- *   LINK_STATUS  u64 term, u64 acknowledged (may lack; acked.c), i64 the cluster's clock, ms (0: not known), u8 space (space.c),
- *                trusted time (since release 0.6.0; clock_guard.h)
+ *   LINK_STATUS  u64 term, u64 acknowledged (acked.c), i64 the cluster's clock, ms (0: not known), u8 space (space.c),
+ *                trusted time (clock_guard.h)
  *     answer     u8 version (4), u8 flags, u64 id, applied, last, missing, lost, uptime ms, u32 + build version, u32 + state,
  *                i64 wall clock ms, u32 + problems in words (problems.c), u32 + host name,
  *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone,
- *                limits (since release 0.4.0): u64 bytes of the state, bytes of a message, recipients,
- *                scrub (since release 0.4.0): u8 enabled, u64 checked, total, i64 last complete pass, ms,
- *                u32 + the codes of the problems (since release 0.4.0; replication/problems.h),
- *                u8 the duties that it is relieved of (since release 0.5.0), trusted time (since release 0.6.0)
+ *                limits: u64 bytes of the state, bytes of a message, recipients,
+ *                scrub: u8 enabled, u64 checked, total, i64 last complete pass, ms,
+ *                u32 + the codes of the problems (replication/problems.h),
+ *                u8 the duties that it is relieved of, trusted time
  *   LINK_DIGEST  u64 index (0: the leader puts a marker into the log first)
  *     answer     u32 status, u64 index, u64 digest lo, hi
  *
@@ -22,7 +22,7 @@ enum { STATUS_VERSION = 4, STATUS_MS = 2000, DIGEST_MS = 10000, ASK_SLACK_MS = 5
 enum { STANDBY_POLL_MS = 2000, STANDBY_STATUS_MS = 60000 };
 enum { NO_CLIENTS = 1, NO_DELIVERIES = 2, NO_LEAD = 4, NO_FILTER = 8 };
 enum { FLAG_LEADER = 1, FLAG_SERVING = 2, FLAG_SYNCING = 4, FLAG_FULL = 8, FLAG_DRAINING = 16, FLAG_NEAR = 32 };
-enum { FLAG_SHORT = 64 }; /* since release 0.8.0 */
+enum { FLAG_SHORT = 64 };
 
 struct status_wait {
     struct task task;
@@ -178,21 +178,16 @@ static int answer_decode(struct slice in, struct member_status *m, unsigned *fla
     m->load.disk_free = read_u64(&rd);
     m->load.disk_size = read_u64(&rd);
     text_copy(m->zone, sizeof m->zone, read_bytes(&rd, 256));
-    m->limits.known = rd.in.n > 0;
-    if (m->limits.known) {
-        m->limits.state_max_bytes = read_u64(&rd);
-        m->limits.message_max_bytes = read_u64(&rd);
-        m->limits.recipients_max = read_u64(&rd);
-    }
-    if (rd.in.n > 0) {
-        m->scrub.enabled = read_u8(&rd);
-        m->scrub.checked = read_u64(&rd);
-        m->scrub.total = read_u64(&rd);
-        m->scrub.completed_ms = (int64_t)read_u64(&rd);
-    }
-    if (rd.in.n > 0)
-        text_copy(m->problems.codes, sizeof m->problems.codes, read_bytes(&rd, sizeof m->problems.codes - 1));
-    uint8_t relieved = rd.in.n > 0 ? read_u8(&rd) : 0;
+    m->limits.known = true;
+    m->limits.state_max_bytes = read_u64(&rd);
+    m->limits.message_max_bytes = read_u64(&rd);
+    m->limits.recipients_max = read_u64(&rd);
+    m->scrub.enabled = read_u8(&rd);
+    m->scrub.checked = read_u64(&rd);
+    m->scrub.total = read_u64(&rd);
+    m->scrub.completed_ms = (int64_t)read_u64(&rd);
+    text_copy(m->problems.codes, sizeof m->problems.codes, read_bytes(&rd, sizeof m->problems.codes - 1));
+    uint8_t relieved = read_u8(&rd);
     m->limits.no_clients = relieved & NO_CLIENTS;
     m->limits.no_deliveries = relieved & NO_DELIVERIES;
     m->limits.no_lead = relieved & NO_LEAD;

@@ -10,7 +10,7 @@
 
 struct report {
     bool syncing;
-    bool serves;              /* clients: its listeners are open, it does not drain, and it can store mail */
+    bool serves;              /* clients: its listeners are open, and it does not drain */
     bool no_lead;             /* [peer] lead = no */
     bool doubts_disk;         /* its last writes were slow, so all nodes measure theirs more often */
     bool leads;               /* zone_away and zone_index are the leader's word */

@@ -53,7 +53,6 @@ int identity_joiner_make(const struct identity_token *t, struct link_identity *i
 
 /* Notes the public name of the token that this node has joined with. A failure only loses identity_token_is_own. */
 void identity_token_keep(const char *data_dir, const struct identity_token *t);
-bool identity_has_token(const char *data_dir);
 bool identity_token_is_own(const char *data_dir, const struct identity_token *t);
 /* False: the node has created or restored its cluster. */
 bool identity_has_joined(const char *data_dir);

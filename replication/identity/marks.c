@@ -73,13 +73,7 @@ static const char *token_mark(const struct identity_token *t, char mark_r[TOKEN_
 void identity_token_keep(const char *data_dir, const struct identity_token *t)
 {
     char mark[TOKEN_MARK_SIZE];
-    if (mark_set(data_dir, token_mark(t, mark), SLICE_LITERAL("this node joined with that token\n"), NULL) == 0)
-        (void)mark_set(data_dir, "token", SLICE_LITERAL("this node knows its token\n"), NULL);
-}
-
-bool identity_has_token(const char *data_dir)
-{
-    return identity_is_marked(data_dir, "token");
+    (void)mark_set(data_dir, token_mark(t, mark), SLICE_LITERAL("this node joined with that token\n"), NULL);
 }
 
 bool identity_token_is_own(const char *data_dir, const struct identity_token *t)

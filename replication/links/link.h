@@ -32,9 +32,9 @@ enum link_frame_type {
     LINK_HELLO = 1,
     LINK_RAFT = 2,    /* control: an encoded raft_message (replication/raft/message.h) */
     LINK_FORWARD = 3, /* control: u64 boot, u64 seq, packed command -> LINK_ANSWER {i32 status, u64 index} */
-    /* control: {u64 current term (absent before release 0.5.0)} -> LINK_ANSWER {i32 status, u64 index} */
+    /* control: {u64 current term} -> LINK_ANSWER {i32 status, u64 index} */
     LINK_READ_INDEX = 4,
-    /* control: read index round: {u64 term, u8 no lease (absent before release 0.4.0)} -> LINK_ANSWER {u64 current term,
+    /* control: read index round: {u64 term, u8 no lease} -> LINK_ANSWER {u64 current term,
      * u8 promised (core/lease.c)} */
     LINK_TERM = 5,
     LINK_STATUS = 6,  /* control: -> LINK_ANSWER with a member_status */
@@ -52,7 +52,7 @@ enum link_frame_type {
     LINK_REPORT = 17,     /* control: a health report (health/report.h) */
     LINK_ZONE_INDEX = 18, /* control: {u64 index} from the leader (core/zone_rule.c) */
     LINK_BODY_PUT = 20,   /* bulk: a blob record -> LINK_ANSWER {i32 status} after it is durable */
-    /* bulk: {hash, u64 from, u8 hot only (may be absent)} -> LINK_ANSWER {i32 status, u8 0, record}; {i32 0, u8 1, a piece} of a
+    /* bulk: {hash, u64 from, u8 hot only} -> LINK_ANSWER {i32 status, u8 0, record}; {i32 0, u8 1, a piece} of a
      * large one. With hot only, the status of a body that is in the bucket is ERR_STALE */
     LINK_BODY_GET = 21,
     LINK_STATE_GET = 22, /* bulk: {u64 min index} -> LINK_STATE_PART* (same number), the last one says so */
@@ -134,7 +134,7 @@ int link_request(struct link *l, uint8_t type, struct slice a, struct slice b, u
 /* The same, but timeout_ms counts from link_data_ms: on a narrow link the answer may be behind many others. */
 int link_request_patient(struct link *l, uint8_t type, struct slice a, unsigned timeout_ms, link_answer_cb cb,
                          void *arg);
-/* A request that any release answers at once. It needs a full-sized packet, so it fails on a path that drops those. */
+/* A request that is answered at once. It needs a full-sized packet, so it fails on a path that drops those. */
 int link_probe(struct link *l, unsigned timeout_ms, link_answer_cb cb, void *arg);
 /* Never ERR_BUSY: whoever serves requests bounds how many of them it has open. */
 /* The same with a payload that is sent without being copied, behind a few bytes that are: takes a reference of its own. */

@@ -261,7 +261,7 @@ static void plan_describe(struct upload *u, json_t *data)
     json_object_set(u->result, "generates_passwords", json_object_get(data, "passwords"));
     json_object_set_new(u->result, "passwords_kept", json_integer(kept));
     json_object_set_new(u->result, "withheld", json_integer(json_get_int(data, "withheld")));
-    if (kept > 0) /* older versions of mailctl read the number from this sentence */
+    if (kept > 0)
         json_array_append_new(json_object_get(u->result, "notes"),
                               json_sprintf("The file's password or hash is not used for %" JSON_INTEGER_FORMAT
                                            " existing user%s.",

@@ -43,8 +43,8 @@ static void answered(struct task *t)
     if (done)
         succeed(d->call, name);
     else if (silent)
-        admin_fail(d->call, ERR_UNAVAILABLE, "see: mailctl status",
-                   "no node named %s has answered; it may be down, or run an older release", name);
+        admin_fail(d->call, ERR_UNAVAILABLE, "see: mailctl status", "no node named %s has answered; it may be down",
+                   name);
     else
         admin_fail(d->call, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s", name);
     question_close(&d->question);

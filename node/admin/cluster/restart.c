@@ -104,7 +104,7 @@ static bool member_admit(struct admin_call *c, const struct member_status *m)
     return false;
 }
 
-static bool member_takes_part(struct admin_call *c, const struct member_status *m)
+static bool member_answers(struct admin_call *c, const struct member_status *m)
 {
     if (m->clock_ms == 0)
         admin_fail(c, ERR_CONFLICT, "bring the node back, or remove it with mailctl node remove", "%s does not answer",
@@ -173,7 +173,7 @@ ADMIN_COROUTINE(restart_start)
         return;
     }
     struct store_view *v = admin_status_view(c);
-    if (!v || !other_work_is_over(c, v) || !replicas_pass(c, member_takes_part) || !replicas_pass(c, member_admit))
+    if (!v || !other_work_is_over(c, v) || !replicas_pass(c, member_answers) || !replicas_pass(c, member_admit))
         return;
     run = record_new(c, v);
     struct setting_command set;

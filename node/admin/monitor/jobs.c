@@ -30,8 +30,7 @@ static void answers_report(struct admin_call *c, struct store_view *v, const str
     if (json_array_size(json_object_get(result, "jobs")) > 0 || !only[0])
         admin_ok(c, json_incref(result));
     else if (json_array_size(json_object_get(result, "unreached")) > 0)
-        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "%s does not answer, or runs a release before 0.7.0",
-                   only);
+        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "%s does not answer", only);
     else
         admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "there is no member %s", only);
 }

@@ -1,8 +1,4 @@
-/* Every problem code and its advice. docs/reference/problems.md lists the codes, and tests/links checks the runbooks.
- *
- * Releases before 0.4.0 send no codes and choose their advice by old_prefix. The texts that contain addresses or are
- * grave therefore still start with that prefix: the status page of such a release would otherwise show the address,
- * which it must not, or miss the severity. */
+/* Every problem code and its advice. docs/reference/problems.md lists the codes, and tests/links checks the runbooks. */
 #include "node/core/cluster/problem_table.h"
 
 #include "node/core/cluster/problems.h"
@@ -172,21 +168,18 @@ const struct problem_kind problem_kinds[] = {
      .fix = "mailctl settings set queue.srs auto",
      .runbook = "guide/aliases.md#the-srs-warning-in-status"},
     {.code = PROBLEM_VERSION_TOO_OLD,
-     .old_prefix = "the others do not let it in, as",
      .says = "is rejected by the cluster",
      .advice = "The cluster uses a newer format. Install the cluster's version on this node and restart it.",
      .command = "apt install ./*.deb",
      .fix = "apt install ./*.deb",
      .runbook = "runbooks/upgrade-and-rollback.md#rolling-upgrade"},
     {.code = PROBLEM_NOT_A_MEMBER,
-     .old_prefix = "the others do not let it in",
      .says = "is rejected by the cluster",
      .advice = "The node was removed, or runs on an old copy of its disk. Reset it, then rejoin with a new token.",
      .command = "systemctl stop maild && maild reset --yes",
      .fix = "systemctl stop maild && maild reset --yes",
      .runbook = "runbooks/snapshots-and-clones.md#rejoin-a-node-that-was-reverted-to-a-snapshot"},
     {.code = PROBLEM_SINGLE_COPY,
-     .old_prefix = "there is only one copy",
      .command = "mailctl node add --help",
      .fix = "mailctl node add NAME HOST:7450",
      .grave = true,
@@ -203,7 +196,6 @@ const struct problem_kind problem_kinds[] = {
      .fix = "systemctl start maild",
      .runbook = "runbooks/quorum-loss.md#quorum-loss"},
     {.code = PROBLEM_CLOCK_SKEW,
-     .old_prefix = "its clock is",
      .command = "timedatectl set-ntp true",
      .fix = "timedatectl set-ntp true",
      .runbook = "guide/installation.md#requirements"},
@@ -215,20 +207,17 @@ const struct problem_kind problem_kinds[] = {
      .command = "timedatectl status",
      .runbook = "runbooks/clock-jump.md#what-to-do"},
     {.code = PROBLEM_BODY_PORT,
-     .old_prefix = "it cannot connect to the port after",
      .says = "cannot connect to the second peer port of another node",
      .advice = "That port transfers message bodies. In the firewall, open the port that follows the peer port. "
                "`mailctl status` shows the address.",
      .command = "mailctl status",
      .runbook = "guide/installation.md#ports-and-firewall"},
     {.code = PROBLEM_PEER_PORT,
-     .old_prefix = "it cannot connect",
      .says = "cannot connect to a node that connects to it",
      .advice = "Check the other node's address and the firewall. `mailctl status` shows the address.",
      .command = "mailctl status",
      .runbook = "guide/installation.md#ports-and-firewall"},
     {.code = PROBLEM_REPLICAS_DIFFER,
-     .old_prefix = "replicas differ",
      .says = "found mailboxes that differ between nodes",
      .advice =
          "This should never happen. Leave all nodes and their disks unchanged, and report the output of this command.",
@@ -236,7 +225,6 @@ const struct problem_kind problem_kinds[] = {
      .grave = true,
      .runbook = "runbooks/corruption.md#integrity-checks"},
     {.code = PROBLEM_CERTIFICATE_SELF_SIGNED,
-     .old_prefix = "the certificate that clients see is the node's own",
      .advice = "Mail clients show a warning or refuse to connect. Let the cluster obtain certificates for the names "
                "that clients use, first that in `clients.server`: `mailctl settings set certificates "
                "\"mail.example.org terms=agreed\"`. Behind a load balancer, a node's own name cannot be validated.",
@@ -244,14 +232,12 @@ const struct problem_kind problem_kinds[] = {
      .fix = "mailctl settings set certificates 'NAME terms=agreed'",
      .runbook = "guide/tls-certificates.md#set-up-certificates"},
     {.code = PROBLEM_CERTIFICATE_VALIDITY,
-     .old_prefix = "the certificate that clients see",
      .advice = "Mail clients show a warning for a certificate that is not valid. Install a new one at the path in the "
                "`[tls]` section of the node's maild.conf, and reload maild.",
      .command = "systemctl reload maild",
      .fix = "systemctl reload maild",
      .runbook = "guide/tls-certificates.md#certificate-errors-and-expiry"},
     {.code = PROBLEM_ACME_FAILED,
-     .old_prefix = "no new certificate for",
      .advice =
          "The certificate authority is unreachable, cannot connect to port 80 of that name, or refuses the request. "
          "`mailctl certificate list` shows its answer. Remove the cause, then renew.",
@@ -259,14 +245,12 @@ const struct problem_kind problem_kinds[] = {
      .fix = "mailctl certificate renew",
      .runbook = "guide/tls-certificates.md#acme-lets-encrypt"},
     {.code = PROBLEM_FILTER,
-     .old_prefix = "the spam filter does not answer",
      .advice = "Mail is accepted unfiltered, or deferred if `mailctl settings get filter.on_failure` says so. Start "
                "the filter on that node.",
      .command = "systemctl restart rspamd",
      .fix = "systemctl restart rspamd",
      .runbook = "guide/spam-filtering.md#when-the-filter-is-down"},
     {.code = PROBLEM_MILTER,
-     .old_prefix = "a milter does not answer",
      .advice = "The log names the milter. Start or repair it. Meanwhile the node defers mail, unless "
                "`filter.spam_milters` names the milter or an upgrade from 0.8.0 is not finalized: then "
                "`filter.on_failure` decides.",
@@ -284,21 +268,18 @@ const struct problem_kind problem_kinds[] = {
                "merlion-setup, run `/usr/lib/merlion/clamav-limits`.",
      .runbook = "guide/spam-filtering.md#size-limits"},
     {.code = PROBLEM_FILTER_CONTROLLER,
-     .old_prefix = "the spam filter's controller",
      .advice = "Spam training is delayed for messages that users move into Junk. Check that the controller is running "
                "at the address in maild.conf.",
      .command = "systemctl restart rspamd",
      .fix = "systemctl restart rspamd",
      .runbook = "guide/spam-filtering.md#spam-training-from-the-junk-mailbox"},
     {.code = PROBLEM_BLOCKLIST,
-     .old_prefix = "a block list does not answer",
      .advice = "The blocklist is skipped for a while, so more spam is accepted. Most blocklists refuse public "
                "resolvers: run a resolver on the node (`[queue] resolvers` in maild.conf). The log has the blocklist's "
                "name and its response.",
      .command = "journalctl -u maild -g 'block list'",
      .runbook = "guide/inbound-checks.md#broken-lists"},
     {.code = PROBLEM_OUTBOUND_LIMITED,
-     .old_prefix = "mail waits, as no more",
      .says = "has reached an outbound rate limit",
      .advice = "Outbound mail is delayed by a configured limit: IP warm-up (`queue.warmup`) or the `rate=` of a route.",
      .command = "mailctl settings list",
@@ -331,7 +312,6 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "guide/uptime.md#when-the-budget-burns-fast"},
     {.code = PROBLEM_HEARTBEAT_FAILING, .command = "mailctl alert test", .runbook = "guide/monitoring.md#heartbeat"},
     {.code = PROBLEM_SENDING_SUSPENDED,
-     .old_prefix = "users who may send",
      .says = "reports users whose sending is suspended",
      .advice = "An operator suspended them, or they sent spam. In that case the postmaster received a notification "
                "with instructions for each. `mailctl user list` shows them.",
@@ -366,6 +346,12 @@ const struct problem_kind problem_kinds[] = {
                "that its peer port is open to this node, and that it has not revoked the pairing.",
      .command = "mailctl pair list",
      .runbook = "guide/paired-clusters.md#pair-two-clusters"},
+    {.code = PROBLEM_PAIR_TOO_OLD,
+     .advice = "Logins and mail between the two clusters are temporarily rejected. Upgrade that cluster, and run "
+               "`mailctl upgrade finalize` there. The pairing then resumes by itself.",
+     .command = "mailctl pair list",
+     .grave = true,
+     .runbook = "guide/paired-clusters.md#clusters-of-different-releases"},
     {.code = PROBLEM_PAIR_ROUTES,
      .says = "cannot route all domains of a paired cluster",
      .advice = "If two clusters have the same domain, its mail is split between them. Remove it from one.",
@@ -589,10 +575,9 @@ const struct problem_kind problem_kinds[] = {
      .runbook = "guide/paired-clusters.md#restore-a-paired-cluster"},
     {.code = PROBLEM_DOMAIN_COPY_KEPT,
      .says = "keeps the old copy of a moved domain",
-     .advice =
-         "If the owner confirms no backup, back it up, and upgrade it if it runs 0.6.0. If it may lack mail, back up "
-         "this cluster, and restore that backup at the owner with "
-         "`--retained-domain DOMAIN`. Then, or to discard the mail, run `mailctl domain purge DOMAIN --force`.",
+     .advice = "If the owner confirms no backup, back it up. If it may lack mail, back up this cluster, and "
+               "restore that backup at the owner with "
+               "`--retained-domain DOMAIN`. Then, or to discard the mail, run `mailctl domain purge DOMAIN --force`.",
      .command = "mailctl domain purge --help",
      .runbook = "guide/paired-clusters.md#merge-a-diverged-copy"},
     {.code = PROBLEM_PAIR_REJECTED,

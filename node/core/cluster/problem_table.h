@@ -8,9 +8,8 @@
 /* See struct problem_advice for the members without a comment. Only `code` and `runbook` are required. */
 struct problem_kind {
     const char *code;
-    const char *old_prefix; /* identifies the text that a release before 0.4.0 sends; the first match applies */
-    const char *says;       /* the title, after the node's name; NULL: the problem's text up to its colon */
-    const char *advice;     /* NULL: the problem's text after its colon */
+    const char *says;   /* the title, after the node's name; NULL: the problem's text up to its colon */
+    const char *advice; /* NULL: the problem's text after its colon */
     const char *command, *fix, *runbook;
     bool grave;
 };

@@ -19,14 +19,6 @@
 enum { RENEWAL_MS = 60 * 1000 /* takes some seconds */ };
 enum { FORWARD_STEPS = 20000 /* a few milliseconds */ };
 
-static const char *code_of_old_text(struct slice text)
-{
-    for (size_t i = 0; i < problem_kind_count; i++)
-        if (problem_kinds[i].old_prefix && slice_istarts(text, slice_str(problem_kinds[i].old_prefix)))
-            return problem_kinds[i].code;
-    return "unknown";
-}
-
 /* ---- what there is ---- */
 
 /* A state that is no passing one. */
@@ -71,7 +63,7 @@ void problems_find_member(const struct member_status *m, problem_each *each, voi
         char code[sizeof m->problems.codes];
         struct slice text = slice_first(rest, find(rest, "; ")), word = slice_word(&codes);
         snprintf(code, sizeof code, "%.*s", (int)word.n, word.n ? (const char *)word.p : "");
-        each(arg, m->name, code[0] ? code : code_of_old_text(text), text);
+        each(arg, m->name, code, text);
         rest = slice_from(rest, text.n + 2);
     }
 }

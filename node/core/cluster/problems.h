@@ -46,6 +46,7 @@
 #define PROBLEM_MIGRATION_FAILING "migration-failing"
 #define PROBLEM_PAIR_UNREACHABLE "pair-unreachable"
 #define PROBLEM_PAIR_REJECTED "pair-rejected"
+#define PROBLEM_PAIR_TOO_OLD "pair-too-old"
 #define PROBLEM_PAIR_ROUTES "pair-routes"
 #define PROBLEM_MOVE_STUCK "domain-move-stuck"
 #define PROBLEM_SCHEDULING_DELAYED "scheduling-delayed"
@@ -79,7 +80,7 @@
 #define PROBLEM_STORAGE_RECALL_BLOCKED "storage-recall-blocked"
 
 /* The arguments are valid during the call. `what` is a member's state ("unreachable") or a text ("its clock is 75 s
- * ahead: …"). `code` may come from a newer release. It is "unknown" if an older release sent a text that has no code. */
+ * ahead: …"). `code` may come from a newer release. */
 typedef void problem_each(void *arg, const char *node, const char *code, struct slice what);
 void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg);
 

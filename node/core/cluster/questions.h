@@ -25,7 +25,7 @@ enum question_kind {
     QUESTION_ALERTS,
     QUESTION_SEARCH_INDEX,
     QUESTION_JOBS,
-    QUESTION_DISK_USAGE = 32, /* like QUESTION_JOBS, not answered by releases before 0.7.0 */
+    QUESTION_DISK_USAGE = 32,
 };
 enum { QUESTION_ANSWER_MAX = REPLICATION_TELL_MAX - 64 };
 

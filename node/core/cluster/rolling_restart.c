@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #define RESTART_SETTING "member.restart"
-#define FIRST_RELEASE "0.7" /* that takes part */
+#define FIRST_RELEASE "0.8" /* that can run beside this one */
 
 enum { WAIT_MS = 2000, POLL_US = 200 * 1000 };
 
@@ -134,7 +134,7 @@ static bool installed_check(struct restarter *r, json_t *run, json_t *own)
         const char *version = strrchr(said.text, ' ') ? strrchr(said.text, ' ') + 1 : said.text;
         json_object_set_new(own, "installed", json_string(version));
         if (strverscmp(version, FIRST_RELEASE) < 0)
-            failure = "has a release installed that must be restarted by hand";
+            failure = "has a release installed that is too old for this cluster";
         else if (installed_run("--check-config", r->running->path, &said))
             failure = "has a configuration that the installed maild rejects";
         else if (sockets_check(r->running, &said))

@@ -11,7 +11,7 @@ enum { SESSION_DOMAINS_SIZE = 17 * 256 };
 struct session_choice {
     uint64_t account;
     char id[24];
-    char domains[SESSION_DOMAINS_SIZE]; /* of their users, separated by spaces. Earlier releases ignore it */
+    char domains[SESSION_DOMAINS_SIZE]; /* of their users, separated by spaces */
 };
 
 struct session_row {

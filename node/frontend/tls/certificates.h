@@ -2,8 +2,7 @@
  *
  *   certificates            the operator's wish: host names, terms=agreed, and maybe contact=ADDRESS directory=URL
  *   certificates.key        ecdsa or rsa: the type of new keys
- *   certificates.eab        id=KEY_ID password=MAC_KEY: external account binding. These two are not words of the first, because
- *                           a node of an older release takes a word that it does not know for no wish at all
+ *   certificates.eab        id=KEY_ID password=MAC_KEY: external account binding.
  *   acme.account            DIRECTORY THUMBPRINT KEY: who the cluster is there
  *   acme.certificate.NAME   DUE ENDS KEY, times in ms; from the next line on the chain as PEM
  *   acme.trouble.NAME       FAILURES NEXT WISH WHY…; of "*" when no name can be had at all

@@ -1,5 +1,5 @@
-/* What a member tells the others every second about the load balancers, as JSON. Unknown members are ignored. A release before
- * 0.8.0 sends nothing. Main thread, unless noted.
+/* What a member tells the others every second about the load balancers, as JSON. Unknown members are ignored.
+ * Main thread, unless noted.
  *
  *   {name, listening,
  *    proxied,   a listener expects the PROXY protocol (since 0.9.0)

@@ -145,7 +145,7 @@ static void drain_add(struct alert_problems *p, const struct member_status *m)
     json_object_set_new(condition_add(p, key, m->name, "node-drained", &a), "planned", json_boolean(!a.grave));
 }
 
-/* "" if it is ready. For a node of an earlier release, or one whose answer is late, its state has to do. */
+/* "" if it is ready. For a node whose answer is late, its state has to do. */
 static const char *unready_reason(const struct alert_problems *p, const struct member_status *m, const char *route)
 {
     const json_t *answer = json_object_get(p->observation->answers, m->name);

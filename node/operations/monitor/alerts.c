@@ -1,5 +1,5 @@
 /* QUESTION_ALERTS is empty, or announces a packed ledger. The answer to an empty one is the node's packed ledger, with "node",
- * "rank" (enum rank), "probe", "busy", and since 0.7.0 "not_ready", "not_read_ready" and perhaps "absence" (alert_outage.h).
+ * "rank" (enum rank), "probe", "busy", "not_ready", "not_read_ready" and perhaps "absence" (alert_outage.h).
  * DIR/node/alerts has the packed ledger too. */
 #include "node/operations/monitor/alerts.h"
 
@@ -155,7 +155,7 @@ static void absence_load(struct alerts *a)
     a->absence.started_ms = a->served_ms = clock_steady_ms();
     a->absence.silenced_until_ms = json_get_bool(silence, "all") ? json_get_int(silence, "until_ms") : 0;
     store_position(a->services->store, &position);
-    if (a->absence.last.clock_ms && a->absence.last.clock_ms < position.time_ms) /* as after a rollback to 0.6.0 */
+    if (a->absence.last.clock_ms && a->absence.last.clock_ms < position.time_ms) /* the file is out of date */
         a->absence.last.clock_ms = position.time_ms;
 }
 

@@ -2,8 +2,7 @@
  *
  *   status of all nodes ─► their ledgers (alert_ledger.h) ─► conditions ─► on one node: incidents ─► alert_outbox.h
  *
- * The deciding node is the leader, or else the first by name of those that answer. A node of an earlier release is watched,
- * but takes no part. Doubt gives a duplicate, never a missing alert. */
+ * The deciding node is the leader, or else the first by name of those that answer. Doubt gives a duplicate, never a missing alert. */
 #ifndef NODE_MONITOR_ALERTS_H
 #define NODE_MONITOR_ALERTS_H
 

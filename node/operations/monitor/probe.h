@@ -19,7 +19,7 @@
 #include "node/core/runtime/services.h"
 
 enum probe_protocol { PROBE_SUBMISSION, PROBE_IMAP, PROBE_POP3, PROBE_HTTPS, PROBE_SMTP, PROBE_DAV, PROBE_PROTOCOLS };
-enum { PROBE_FIRST_PROTOCOLS = PROBE_SMTP }; /* those of release 0.6.0 */
+enum { PROBE_FIRST_PROTOCOLS = PROBE_SMTP }; /* those that clients log in to */
 enum probe_state { PROBE_NOT_MEASURED, PROBE_DOWN, PROBE_UP };
 enum { PROBE_REASON_MAX = 200 };
 

@@ -31,7 +31,7 @@ struct probe_passes {
 /* What a round may assume. */
 struct probe_history {
     bool has_passed[PROBE_PROTOCOLS];
-    /* Release 0.6.0 and mail proxies send no cluster ID, so a check that has passed needs one only where it has seen one. */
+    /* Mail proxies send no cluster ID, so a check that has passed needs one only where it has seen one. */
     bool needs_tag[PROBE_PROTOCOLS];
 };
 

@@ -1,5 +1,5 @@
-/* Exchanges configurations and test results between the members. They are kept in memory only. A member that runs a release
- * before 0.7.0 sends nothing, and is left out of every comparison. Main thread, unless noted. */
+/* Exchanges configurations and test results between the members. They are kept in memory only.
+ * Main thread, unless noted. */
 #ifndef NODE_READINESS_PEERS_H
 #define NODE_READINESS_PEERS_H
 

@@ -351,8 +351,6 @@ static void decide(struct readiness *r, struct test_results *own, uint32_t faili
     struct replication_health h;
     replication_health(replication, &h);
     const uint32_t relapsed = test_backoff_apply(&r->backoff, failing, peers_fail, clock_steady_ms(), own);
-    for (unsigned d = 0; d < DUTIES; d++) /* 0.7.0 compares only these, and must not leave for a stalled node */
-        own->failed[d] |= h.conditions.members[0].speed & GRADE_STALLED;
     readiness_peers_tell(r->peers, own);
     struct offers offers = {.n = 1, .list = {test_results_offer(own, 0)}};
     readiness_peers_offers(r->peers, &offers);

@@ -36,7 +36,7 @@ void readiness_free(struct readiness **r); /* after it has ended */
 /* A few times a second, on a member. serves: a bit for each duty that only tests or slowness could keep the node from. */
 void readiness_tick(struct readiness *r, unsigned serves, struct member_problems *problems);
 /* Whether the node may open its listeners: it has compared itself with the voters that it reaches, itself included, or has waited
- * long enough for those of an earlier release. */
+ * long enough for them. */
 bool readiness_has_compared(struct readiness *r, unsigned voters_reachable);
 /* Why the node has left this duty, or NULL. The pointer stays valid, but the text changes with the next tick. */
 const char *readiness_why_not(const struct readiness *r, enum duty d);

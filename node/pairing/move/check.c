@@ -5,7 +5,6 @@
 #include "node/core/backup/age.h"
 #include "node/pairing/move/record.h"
 #include "node/pairing/move/users_check.h"
-#include "node/pairing/ownership/peer.h"
 #include "node/pairing/routes.h"
 #include "store/domain_limits.h"
 #include "store/ownership_review.h"
@@ -146,11 +145,6 @@ int move_check(struct frame *job, const struct config *config, uint64_t cluster,
     int rc = check_read(&k);
     rc = rc ? err_set(e, rc, "cannot read the domain: %s", err_text(rc)) : target_ask(&k, e);
     rc = rc ? rc : move_users_check(job, cluster, domain, k.findings, e);
-    if (rc == 0 && ownership_peer_backup_check(job, cluster, domain) == ERR_VERSION)
-        fit_finding(
-            &k, "old-release", "", FINDING_NOTE,
-            json_string(
-                "The target runs 0.6.0: compare its nodes, backups and settings yourself, above all queue.routes"));
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
         move_number_set(result, sizes[i], json_get_u64(k.offer, sizes[i]));
     json_object_set_new(result, "findings", k.findings);

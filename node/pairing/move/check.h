@@ -6,8 +6,6 @@
 #include "node/pairing/move/preflight.h"
 #include "node/pairing/link.h"
 
-#define MOVE_METHOD_CHECK "move.check"
-
 /* A step on the source. Adds users, messages, bytes and findings to the object `result`. */
 int move_check(struct frame *job, const struct config *config, uint64_t cluster, struct slice domain, json_t *result,
                struct err_detail *e);

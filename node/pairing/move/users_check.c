@@ -54,7 +54,7 @@ int move_users_check(struct frame *job, uint64_t cluster, struct slice domain, j
     json_decref(found);
     buf_close(&request);
     buf_close(&call.reply);
-    return rc && rc != ERR_VERSION ? err_set(e, rc, "cannot check the target's users: %s", err_text(rc)) : 0;
+    return rc ? err_set(e, rc, "cannot check the target's users: %s", err_text(rc)) : 0;
 }
 
 static void reply_write(struct users_check *k, struct store_view *v)

@@ -12,7 +12,7 @@
 
 #define MOVE_METHOD_USERS "move.users"
 
-/* Appends to the findings. A target that does not know the method gives none. */
+/* Appends to the findings. */
 int move_users_check(struct frame *job, uint64_t cluster, struct slice domain, json_t *findings, struct err_detail *e);
 pair_handler move_users_receive;
 

@@ -15,7 +15,7 @@ int ownership_peer_get(struct frame *job, uint64_t cluster, struct slice domain,
                        struct err_detail *e);
 int ownership_peer_get_many(struct frame *job, uint64_t cluster, const struct slice *domains, size_t n,
                             struct ownership *records_r, struct err_detail *e);
-/* 0 if that owner has a backup of the domain, or has removed the domain. ERR_NOTFOUND: it has none. ERR_VERSION: it runs 0.6.0. */
+/* 0 if that owner has a backup of the domain, or has removed the domain. ERR_NOTFOUND: it has none. */
 int ownership_peer_backup_check(struct frame *job, uint64_t cluster, struct slice domain);
 int ownership_peer_change(struct frame *job, uint64_t cluster, struct slice domain,
                           const struct ownership_change *change, struct err_detail *e);

@@ -160,7 +160,7 @@ static int copy_expire(struct round *r, size_t i, const struct ownership_change 
     store_view_close(&r->view);
     const int status = ownership_peer_backup_check(r->job, change->peer, r->domains[i]);
     const int rc = status == ERR_CANCELED ? status : view_open(r);
-    if (rc == 0 && (status == ERR_NOTFOUND || status == ERR_VERSION))
+    if (rc == 0 && status == ERR_NOTFOUND)
         finding_add(r, &r->result.unbacked, i, change->peer);
     return rc || status ? rc : change_commit(r, i, change);
 }

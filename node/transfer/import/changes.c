@@ -38,7 +38,7 @@ static int steps_run(struct importing *i, struct uid_set *uids, const Merlion__C
         *s.origin = i->mirrors ? i->origin : 0;
         rc = import_write(i, c, &r);
         *s.uids = NULL;
-        if (rc == ERR_CONFLICT && i->mirrors && i->map.source) {
+        if (rc == ERR_CONFLICT && i->mirrors) {
             i->mirrors = false;
             rc = 0;
         } else if (rc == 0) {

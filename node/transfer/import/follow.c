@@ -52,8 +52,6 @@ static int deleted_read(struct importing *i, struct uid_set *deleted)
 static bool listed_match(struct importing *i, const struct import_listed *listed, const struct uid_set *deleted)
 {
     struct map_pair *p = import_pair_by_source_uid(i, listed->uid);
-    if (p && !i->map.source)
-        return true;
     if (!import_pair_is_own(i, p)) {
         if (listed->uid >= i->kept || !uid_set_has(deleted, listed->uid))
             return false;
@@ -71,28 +69,22 @@ int follow_line(struct importing *i, json_t *line, json_t **answer_r)
     size_t n = json_array_size(json_object_get(line, "follow")) / 3;
     if (!i->mailbox || !i->origin || n > IMPORT_FOLLOW_MAX)
         return err_set(&i->e, ERR_PROTOCOL, "no mailbox with source UIDs is selected, or the UID list is too long");
-    if (i->map.source && import_source_confirm(i))
+    if (import_source_confirm(i))
         import_pairs_index(i);
     int rc = deleted_read(i, &deleted);
     if (rc)
         return rc;
     json_t *lacks = json_array();
     bool lacks_keywords = false;
-    struct import_listed *listed = mem_zalloc((n + 1) * sizeof *listed);
     for (size_t k = 0, more_at = 0; k < n; k++) {
-        listed[k] = listed_read(i, line, k, &more_at);
-        if (!listed_match(i, &listed[k], &deleted))
-            json_array_append_new(lacks, json_integer(listed[k].uid));
-        lacks_keywords |=
-            i->map.keeps_dropped && import_pair_lacks_keywords(import_pair_by_source_uid(i, listed[k].uid));
+        const struct import_listed listed = listed_read(i, line, k, &more_at);
+        if (!listed_match(i, &listed, &deleted))
+            json_array_append_new(lacks, json_integer(listed.uid));
+        lacks_keywords |= i->map.keeps_dropped && import_pair_lacks_keywords(import_pair_by_source_uid(i, listed.uid));
     }
     uid_set_close(&deleted);
     *answer_r = json_pack("{s:o, s:b}", "lacks", lacks, "lacks_keywords", lacks_keywords);
-    rc = i->map.source ? 0 : import_mirror(i, line, listed, n, *answer_r);
-    if (rc)
-        json_decref(*answer_r);
-    mem_free(listed);
-    return rc;
+    return 0;
 }
 
 int have_line(struct importing *i, json_t *line, json_t **answer_r)

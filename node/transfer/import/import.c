@@ -60,14 +60,21 @@ static int line_answer(struct importing *i, json_t *line)
     static const struct {
         const char *member;
         int (*run)(struct importing *i, json_t *line, json_t **answer_r);
-    } lines[] = {{"messages", messages_line}, {"mailbox", mailbox_line},
-                 {"follow", follow_line},     {"late", late_line},
-                 {"shared", shared_line},     {"unvisited", unvisited_line},
-                 {"end", end_line},           {"source", source_line},
-                 {"have", have_line},         {"reconcile", reconcile_line},
-                 {"survey", survey_line},     {"collection", collection_line},
-                 {"versions", versions_line}, {"items", items_line},
-                 {"prune", prune_line},       {"zone", zone_line},
+    } lines[] = {{"messages", messages_line},
+                 {"mailbox", mailbox_line},
+                 {"follow", follow_line},
+                 {"late", late_line},
+                 {"shared", shared_line},
+                 {"unvisited", unvisited_line},
+                 {"end", end_line},
+                 {"source", source_line},
+                 {"have", have_line},
+                 {"reconcile", reconcile_line},
+                 {"collection", collection_line},
+                 {"versions", versions_line},
+                 {"items", items_line},
+                 {"prune", prune_line},
+                 {"zone", zone_line},
                  {"person", person_line}};
     json_t *answer = NULL;
     int rc = err_set(&i->e, ERR_PROTOCOL, "unknown import request");

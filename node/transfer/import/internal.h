@@ -6,7 +6,6 @@
 #include "node/transfer/import/flag_state.h"
 #include "node/transfer/import/import.h"
 #include "node/transfer/import/item_map.h"
-#include "node/transfer/import/loss.h"
 #include "node/transfer/import/map.h"
 #include "protocol/admin/codec.h"
 #include "protocol/admin/import.h"
@@ -39,7 +38,6 @@ struct import_present {
 /* The account's message map, as this run has changed it. */
 struct import_map {
     uint64_t source;    /* checksum of the source's address; 0: mailctl has not named it */
-    bool is_saved;      /* false: the map lasts for this run only */
     bool is_known;      /* it had parts of this source */
     bool keeps_dropped; /* the parts of deleted mailboxes stay stored, for import_map_first_uid */
     struct arena arena;
@@ -86,16 +84,13 @@ struct importing {
     bool mirrors;                            /* it has the source's UIDs, and only imports have changed it */
     bool is_mapped;                          /* an earlier run has saved a map for this source and UIDVALIDITY */
     bool is_subscribed;                      /* in the source */
-    struct import_loss loss;                 /* of the "survey" lines so far */
     bool has_no_map;                         /* of any source */
     uint64_t confirmed_source;               /* of a pair that a sample has matched */
     struct number_map by_uid, by_source_uid; /* its pairs, as of import_pairs_index */
-    bool renumbers;                          /* new messages do not keep their UIDs, so a refused one leaves no gap */
-    bool must_retry;                /* such a message was refused: the position in the source stays before it */
-    bool dry;                       /* nothing is changed */
-    bool late;                      /* messages come behind those that followed them there */
-    bool by_body;                   /* what the mailbox has already is known by its body */
-    struct import_present *present; /* by ascending email id */
+    bool dry;                                /* nothing is changed */
+    bool late;                               /* messages come behind those that followed them there */
+    bool by_body;                            /* what the mailbox has already is known by its body */
+    struct import_present *present;          /* by ascending email id */
     size_t present_n, present_cap;
 };
 int import_view_open(struct importing *i, struct store_view **v_r);
@@ -224,13 +219,6 @@ int import_flags_apply(struct importing *i, struct flag_changes *c, uint64_t unc
 /* Empties `uids`. */
 int import_expunge(struct importing *i, struct uid_set *uids);
 int import_mailbox_delete(struct importing *i, const char *name);
-
-/* ---- mirror.c ---- */
-
-int survey_line(struct importing *i, json_t *line, json_t **answer_r);
-/* Applies a "follow" line that asks for it, and adds the counts to its answer. */
-int import_mirror(struct importing *i, const json_t *line, const struct import_listed *listed, size_t n,
-                  json_t *answer);
 
 /* ---- calendars and contacts: collection.c, items.c ---- */
 

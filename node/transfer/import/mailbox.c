@@ -191,8 +191,6 @@ static json_t *target_json(const struct importing *i, const char *name, const st
 {
     json_t *answer =
         json_pack("{s:I, s:b, s:b}", "next", (json_int_t)i->next, "keeps", keeps(i, t), "follows", follows(i, t));
-    if (i->kept && !t->origin.keeps)
-        json_object_set_new(answer, "kept", json_integer(i->kept));
     if (subscription_differs(i, name, t) && !subscription_follows(i, t))
         json_object_set_new(answer, "own_subscription", json_true());
     if (i->is_mapped)
@@ -247,7 +245,7 @@ static int open_named(struct importing *i, char *name, json_t *line, json_t **an
     rc = import_pairs_open(i, kept);
     if (rc == 0 && !i->dry && i->origin && !is_same)
         rc = origin_replace(i, name, &t);
-    i->by_body = i->renumbers = !keeps(i, &t);
+    i->by_body = !keeps(i, &t);
     i->kept = is_same ? kept : 0;
     i->next = is_same ? t.origin.next : 1;
     i->mirrors = mirrors(&t);
@@ -280,11 +278,14 @@ int mailbox_line(struct importing *i, json_t *line, json_t **answer_r)
     struct slice name;
     const char *given = json_string_value(json_object_get(line, "mailbox"));
     json_int_t uidvalidity = json_integer_value(json_object_get(line, "uidvalidity"));
+    if (!i->map.source)
+        return err_set(&i->e, ERR_VERSION,
+                       "this mailctl is too old for the node: use that of release " MERLION_VERSION);
     i->mailbox = 0;
     i->visit++;
     i->is_subscribed = json_is_true(json_object_get(line, "subscribed"));
     i->map.keeps_dropped = json_is_true(json_object_get(line, "new_only"));
-    i->late = i->must_retry = false;
+    i->late = false;
     i->dry = json_is_true(json_object_get(line, "look")) || !i->account;
     i->origin = uidvalidity > 0 && uidvalidity <= UINT32_MAX ? (uint32_t)uidvalidity : 0;
     int rc = imap_name_read(&a, true, slice_str(given ? given : ""), &name);
@@ -315,7 +316,7 @@ int end_line(struct importing *i, json_t *line, json_t **answer_r)
     if (i->mailbox)
         import_pairs_end(i, json_is_true(json_object_get(line, "partial")));
     int rc = import_map_save(i);
-    if (rc == 0 && i->mailbox && !i->dry && !i->must_retry && i->origin && uidnext > i->next && uidnext <= UINT32_MAX)
+    if (rc == 0 && i->mailbox && !i->dry && i->origin && uidnext > i->next && uidnext <= UINT32_MAX)
         rc = origin_tell(i, (uint32_t)uidnext);
     i->mailbox = 0;
     *answer_r = rc ? NULL : json_object();

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 
 #define MAP_ATTRIBUTE_PREFIX "import-map."
-enum { STORE_FORMAT_IMPORT_MAP = 5, MAP_PART_PAIRS = 1024 };
+enum { MAP_PART_PAIRS = 1024 };
 /* Of mail that was imported without a map. The checksum of a real source has the bit MAP_SOURCE_REAL. */
 enum {
     MAP_SOURCE_UNKNOWN = 1, /* it has kept its UIDs, so samples can identify the source */

@@ -49,8 +49,6 @@ static void refuse(struct batch *b, unsigned at, const char *why, bool added)
     json_array_append_new(b->refused, json_pack("{s:i, s:s, s:b}", "at", (int)at, "error", why, "added", added));
     if (!added && b->at[at].pair)
         map_pair_drop(b->at[at].pair);
-    if (!added && b->i->renumbers && !b->i->map.is_saved)
-        b->i->late = b->i->must_retry = true;
 }
 
 /* ---- reading ---- */

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/json.h"
 #include "node/transfer/import/internal.h"
+#include "node/transfer/import/loss.h"
 
 /* The counts are those of the answer (protocol/admin/import.h). */
 struct comparison {
@@ -45,7 +46,7 @@ static void flags_compare(struct comparison *c, struct map_pair *p, uint64_t her
     if (wanted == FLAG_STATE_UNKNOWN)
         return;
     if (here != wanted && p->flags != FLAG_STATE_UNKNOWN) {
-        /* An earlier mailctl changes a mirror's flags, but not the map. */
+        /* An earlier release may have changed a mirror's flags without updating the map. */
         bool is_mirrored = c->i->mirrors && p->uidvalidity == c->i->origin && p->source_uid == p->uid;
         wanted = flag_state_merge(&c->i->map.states, is_mirrored ? here : p->flags, wanted, here);
     } else if (here != wanted && !c->overwrites) {

@@ -56,12 +56,11 @@ int source_line(struct importing *i, json_t *line, json_t **answer_r)
     if (rc)
         return rc;
     i->map.source = checksum64(json_get_slice(line, "source")) | MAP_SOURCE_REAL;
-    i->map.is_saved = store_format(i->services->store) >= STORE_FORMAT_IMPORT_MAP;
     if (i->account && store_account_get(l.view, i->account, &a) == 0)
         store_attribute_each(l.view, owner_account(i->account), SLICE_LITERAL(MAP_ATTRIBUTE_PREFIX), slice_str(""),
                              part_load, &l);
     store_view_close(&l.view);
-    *answer_r = json_pack("{s:b, s:I}", "saved", i->map.is_saved, "quota", (json_int_t)a.quota_bytes);
+    *answer_r = json_pack("{s:b, s:I}", "saved", true, "quota", (json_int_t)a.quota_bytes);
     return 0;
 }
 
@@ -90,7 +89,7 @@ static int part_save(struct importing *i, struct map_part *part)
 int import_map_save(struct importing *i)
 {
     int rc = 0;
-    for (struct map_part *part = i->map.parts; part && rc == 0 && i->map.is_saved && !i->dry; part = part->next) {
+    for (struct map_part *part = i->map.parts; part && rc == 0 && !i->dry; part = part->next) {
         bool fits = part->is_stored || i->map.stored_n < (part->uidvalidity ? PARTS_MAX : PARTS_MAX_WITHOUT_UIDS);
         if (part->is_dirty && fits && !(part->is_dropped && i->map.keeps_dropped))
             rc = part_save(i, part);

@@ -52,7 +52,7 @@ int join_command(const struct config *c, const char *argument)
 
 /* ---- --check ---- */
 
-int join_check_command(const struct config *c, bool is_strict)
+int join_check_command(const struct config *c)
 {
     struct err_detail e = {{0}};
     char token[TOKEN_SIZE];
@@ -62,7 +62,7 @@ int join_check_command(const struct config *c, bool is_strict)
     bool readable = folder_is_new(c->data) || folder_lock(c->data, &live) == 0;
     enum join_verdict verdict = readable ? join_token_check(c->data, live, token, &e) : JOIN_UNVERIFIED;
     mem_wipe(token, sizeof token);
-    switch (verdict == JOIN_UNRELATED && !is_strict ? JOIN_UNVERIFIED : verdict) {
+    switch (verdict) {
     case JOIN_SAME_CLUSTER:
         puts("this node is a member of the token's cluster");
         return JOIN_DONE;
@@ -71,10 +71,9 @@ int join_check_command(const struct config *c, bool is_strict)
         return JOIN_NOT_YET;
     case JOIN_UNVERIFIED:
         puts("this node is a member of a cluster, which cannot be compared with the token's: the token is malformed "
-             "or from a release before 0.7.0, or the data directory is unreadable or has no metadata yet");
+             "or names no cluster, or the data directory is unreadable or has no metadata yet");
         return JOIN_CANNOT_TELL;
     case JOIN_OTHER_CLUSTER:
-    case JOIN_UNRELATED:
         break;
     }
     return fail(&e);

@@ -14,8 +14,8 @@ setting_validator spf_include_check;
 /* Answers QUESTION_TOPOLOGY: u8 proxied, then as bytes the IPv4 and the IPv6 address that the kernel chooses for connections to the
  * Internet (empty: no route). proxied: this node's SMTP listener requires a PROXY header. */
 void domain_topology_answer(bool proxied, struct asked *a);
-/* Adds the MX and SPF records, ahead of all others. q: the answers to QUESTION_TOPOLOGY. A node that gave none, as those of older
- * releases, is taken to be configured like this one. */
+/* Adds the MX and SPF records, ahead of all others. q: the answers to QUESTION_TOPOLOGY. A node that gave none is
+ * taken to be configured like this one. */
 void domain_topology_add(struct domain_records *r, struct services *s, const struct replication_status *status,
                          const struct question *q);
 

@@ -303,10 +303,10 @@ class Plan(http.server.BaseHTTPRequestHandler):
 
 
 def count_of_kept_passwords(laptop, token):
-    """It comes from its field. Only an older node, which has none, is understood by its note."""
+    """It comes from its field. The note is only for people."""
     with http.server.HTTPServer(("127.0.0.1", 0), Plan) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        for Plan.fields, counts in (({"passwords_kept": 2}, ["2"]), ({"passwords_kept": 0}, []), ({}, ["7"])):
+        for Plan.fields, counts in (({"passwords_kept": 2}, ["2"]), ({"passwords_kept": 0}, [])):
             r = laptop.run("apply", "kept", "--dry-run", MERLION_SERVER=f"http://127.0.0.1:{server.server_port}", MERLION_TOKEN=token)
             check(r.returncode == 0 and re.findall(r"not used for (\d+)", r.stderr) == counts, r)
         server.shutdown()

@@ -32,12 +32,12 @@ def join(node, token):
 
 
 def without_name(token):
-    """As releases before 0.7.0 print it."""
+    """As a member prints it that has no metadata yet."""
     return token.split(",", 1)[1]
 
 
-def verdict(node, token, expected, reason="", options=()):
-    r = maild(node, "join", "--check", *options, text=token)
+def verdict(node, token, expected, reason=""):
+    r = maild(node, "join", "--check", text=token)
     check(r.returncode == expected and reason in r.stdout,
           f"{node.name} exits with {r.returncode} for {token!r}, not {expected}: {r.stdout}")
 
@@ -97,19 +97,6 @@ def growth(hooks, first, second, third):
     return tokens
 
 
-def foreign_token(t, member, new):
-    """The member has no token of its own to compare with, so it asks the nodes that the token names."""
-    other = t.cluster(nodes=1).nodes[0]
-    token = without_name(invite(other, new))
-    for _ in range(2):  # asking does not spend the token
-        verdict(member, token, OTHER, "none of its cluster")
-    other.stop()
-    verdict(member, token, CANNOT_TELL)
-    for node in member, member.cluster.nodes[0]:  # as merlion-setup asks; the second has created the cluster
-        verdict(node, token, OTHER, "none of the members", ["--strict"])
-        verdict(node, f"{member.host}:{member.port['peer']}/{token.split('/')[1]}", CANNOT_TELL, options=["--strict"])
-
-
 def replacement(hooks, first, dead, new):
     def news():
         return [r.body for r in hooks.at("/json")[earlier:]]
@@ -139,9 +126,7 @@ def recovery(first, second, tokens):
     """The second node goes on alone."""
     for token in tokens:
         verdict(second, token, SAME)
-    verdict(second, without_name(tokens[0]), SAME)
     verdict(second, without_name(tokens[1]), CANNOT_TELL)
-    verdict(second, "192.0.2.1:7450/" + tokens[1].split("/")[1], OTHER, "none of its cluster")
     verdict(second, "cluster=0000000000000001," + without_name(tokens[0]), OTHER, "cluster 0000000000000001")
     for n in first.cluster.nodes:
         if n.pid():
@@ -196,7 +181,6 @@ def run(t):
     first.ctl("settings", "set", "alert.webhooks", f"json {hooks.url}/json")
     tokens = growth(hooks, first, second, third)
     t.say("growing causes no alert")
-    foreign_token(t, third, fourth)
     replacement(hooks, first, third, fourth)
     t.say("the alert for a dead node lasts until its replacement votes")
     printed_command(first)

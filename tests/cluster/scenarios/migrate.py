@@ -213,8 +213,9 @@ def over_tls(cluster, node, user):
 def odd_lines(node, user):
     """One bad message keeps no other one out, nothing comes twice, and nonsense ends nothing but itself."""
     good, message = b"Subject: good\r\n\r\n", {"size": 17, "uid": 3, "flags": 1, "time_ms": 10}
+    check("too old" in HandIn(node, user, source=None).say({"mailbox": "Odd"})["error"], "an import without a source is accepted")
     x = HandIn(node, user)
-    for line in ({"nonsense": 1}, {"mailbox": "a\u0001"}, {"mailbox": 7}, {"follow": [1, 2, 3], "from": 1, "to": 5}):
+    for line in ({"nonsense": 1}, {"mailbox": "a\u0001"}, {"mailbox": 7}, {"follow": [1, 2, 3]}):
         check(x.say(line)["ok"] is False, f"{line} was taken")
     check(x.say({"mailbox": "Odd", "uidvalidity": 5})["data"] == {"next": 1, "keeps": True, "follows": True}, "a new mailbox")
     said = x.say({"messages": [message, dict(message, uid=4, keywords=["no )keyword"]), dict(message, uid=5, size=0), dict(message, uid=6, flags=999)]},
@@ -231,7 +232,8 @@ def odd_lines(node, user):
     x.say({"mailbox": "Odd", "uidvalidity": 6})
     said = x.say({"messages": [dict(message, uid=1, flags=999), dict(message, uid=2)]}, b"Subject: bad1\r\n\r\nSubject: new2\r\n\r\n")["data"]
     check(said["added"] == 1 and len(said["refused"]) == 1 and x.say({"end": 3})["ok"], f"{said}")
-    check(x.say({"mailbox": "Odd", "uidvalidity": 6})["data"]["next"] == 1, "the next run would count the refused message as present")
+    x.say({"mailbox": "Odd", "uidvalidity": 6})
+    check(x.say({"follow": [1, 1, 0, 2, 1, 0]})["data"]["lacks"] == [1], "the next run would count the refused message as present")
 
 
 def beside_others(t, cluster, node):

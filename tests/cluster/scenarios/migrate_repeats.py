@@ -45,7 +45,7 @@ def one_table(node, user, sources):
 
 
 def mixed_earlier(node, user, sources):
-    """Release 0.4.0 continued the first source's UIDs with those of the second."""
+    """Release 0.4.0 continued the first source's UIDs with those of the second, as this import does."""
     x, second = HandIn(node, user), own(range(40, 60))
     for uids in ((1, 2, 3), second):
         x.say({"mailbox": "INBOX", "uidvalidity": VALIDITY})

@@ -126,8 +126,8 @@ def bad_installations(t, cluster):
     last.configure("listener imap", listen=imap)
     worse_certificate(cluster)
     if not t.quick:
-        install(last, "0.6.0")
-        check("by hand: maild 0.6.0" in ask(first, "cluster restart", FAILED)["error"], "a rollback to 0.6.0 is attempted")
+        install(last, "0.7.0")
+        check("too old for this cluster: maild 0.7.0" in ask(first, "cluster restart", FAILED)["error"], "a rollback to 0.7.0 is attempted")
         os.remove(os.path.join(last.dir, "maild"))
         check("cannot run maild" in ask(first, "cluster restart", FAILED)["error"], "a missing program is overlooked")
     check(restarts(cluster) == [0, 0, 0], "a node has restarted after a failed check")

@@ -215,12 +215,13 @@ def quorum_lost_during_backup_set(t, node, other):
         request = b""
         while b"storage key export" not in request:
             with listener.accept()[0] as client, socket.socket(socket.AF_UNIX) as server:
-                request = client.makefile("rb").readline()
-                if b"storage key export" in request:
-                    other.stop()
                 server.connect(node.admin)
-                server.sendall(request)
-                client.sendall(server.makefile("rb").readline())
+                with client.makefile("rb") as requests, server.makefile("rb") as answers:
+                    for request in requests:
+                        if b"storage key export" in request:
+                            other.stop()
+                        server.sendall(request)
+                        client.sendall(answers.readline())
     error = command.stderr.read()
     check(command.wait(60) == UNAVAILABLE and "NOT saved" in error and not os.path.exists(key), f"doubtful keys are saved: {error}")
 

@@ -6,12 +6,14 @@ import socket
 class HandIn:
     """What mailctl says to a node (protocol/admin/import.h), by hand."""
 
-    def __init__(self, node, user):
+    def __init__(self, node, user, source="by hand"):
         self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         self.sock.settimeout(60)
         self.sock.connect(node.admin)
         self.file = self.sock.makefile("rb")
         self.say({"verb": "import", "args": {"user": user}})
+        if source:
+            self.say({"source": source})
 
     def say(self, line, octets=b""):
         try:

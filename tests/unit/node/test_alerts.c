@@ -397,7 +397,7 @@ static void no_ready_node_is_grave_whatever_the_reason(void **state)
 {
     struct world *w = *state;
     ready_set(w, 1, NODES - 1, "why", "why");
-    pass(w, 600, ""); /* the last one is of an earlier release, and "ok" */
+    pass(w, 600, ""); /* the last one has not answered, and is "ok" */
     spend(w, NODES, "starting", 20, "");
     spend(w, NODES, "ok", 600, "");
     w->status.members[NODES - 1].limits.no_clients = true;

@@ -101,7 +101,7 @@ static void limits_that_differ(void **state)
     (void)state;
     const struct member_limits limits = {.known = true, .message_max_bytes = 50 << 20, .recipients_max = 1000};
     struct replication_status s = {.n = 3,
-                                   .members = {{.name = "old"}, /* an earlier release, or no answer */
+                                   .members = {{.name = "old"}, /* no answer */
                                                {.name = "n1", .limits = limits},
                                                {.name = "n2", .limits = limits}}};
     struct buf found = {0};

@@ -82,7 +82,7 @@ static void test_wire_format(void **state)
     for (size_t n = 0; n < sizeof golden - 1; n++) {
         in = (struct reader){.in = slice_make(golden, n)};
         assert_false(clock_guard_read(&in, 5).known);
-        assert_int_equal(in.failed, n > 0); /* earlier releases send nothing */
+        assert_true(in.failed);
     }
 }
 

@@ -23,8 +23,7 @@ on("push", ({ types }) => {
  */
 export async function identities({ fresh } = {}) {
   if (fresh || !cached) {
-    const { list } = await call("Identity/get", { properties: PROPERTIES })
-      .catch(error => error.code === "invalidArguments" ? call("Identity/get", {}) : Promise.reject(error)); // release 0.5 lacks isShared
+    const { list } = await call("Identity/get", { properties: PROPERTIES });
     cached = list.filter(({ email }) => !email.startsWith("*@"));
   }
   return cached;

@@ -9,7 +9,7 @@ enum { TICK_MS = 250, SILENT_RUNS = 10 };
 /* For the client's name. It decides nothing here, but filters hold it against mail when there is none. */
 enum { REVERSE_MS = 500, REVERSE_FILTERED_MS = 3000 };
 
-/* This cluster's users cannot put a colleague into From. A paired cluster's queue.sender, or its earlier release, may let them. */
+/* This cluster's users cannot put a colleague into From. A paired cluster's queue.sender may let them. */
 static void step_spoofing_paired(struct run *r)
 {
     if (r->check->is_paired)

@@ -39,7 +39,7 @@ bool rejections_are_general(const struct rejections *r)
     return domains_count(r) == DOMAINS_MIN;
 }
 
-/* Nodes of earlier releases show the text of a problem that they do not know on their status page. */
+/* The reply becomes part of a problem, which must not name addresses. */
 static void reply_keep(struct rejections *r, const struct smtp_outcome *reply)
 {
     size_t n = (size_t)snprintf(r->reply, sizeof r->reply, "%d", reply->code);
