@@ -29,13 +29,12 @@ struct load_target {
 
 /* Each load adds to it. */
 struct load_totals {
-    uint64_t added, present;   /* messages */
-    uint64_t purged;           /* those of `present` that the account has only as purged mail */
-    uint64_t items;            /* events, tasks and contacts that were added */
-    uint64_t older_items;      /* those that are missing, and were left out because of since_ms */
-    unsigned collections_left; /* not loaded, because that needs format 5 */
-    unsigned lists_left;       /* lists that named the account in the source, and do not now */
-    char list_names[400];      /* the first ones, separated by commas */
+    uint64_t added, present; /* messages */
+    uint64_t purged;         /* those of `present` that the account has only as purged mail */
+    uint64_t items;          /* events, tasks and contacts that were added */
+    uint64_t older_items;    /* those that are missing, and were left out because of since_ms */
+    unsigned lists_left;     /* lists that named the account in the source, and do not now */
+    char list_names[400];    /* the first ones, separated by commas */
 };
 
 /* The caller sets the first group of members, and zeroes the rest. */

@@ -133,10 +133,6 @@ static int collection_open(struct account_load *l, struct stream_record record)
     d->existed = c->id != DAV_ID_ANY;
     d->books_room = !l->is_new && dav_restore_books_room(l->view, l->account, c->id);
     d->is_wanted = l->is_new || (l->with_dav && c->id != DAV_ID_INBOX);
-    if (d->is_wanted && store_view_format(l->view) < STORE_FORMAT_DAV) {
-        l->totals->collections_left++;
-        d->is_wanted = false;
-    }
     if (!d->is_wanted)
         return STREAM_SKIP;
     store_dav_kept_each(l->view, l->account, NULL, purged_add, &d->purged);

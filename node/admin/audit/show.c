@@ -80,15 +80,12 @@ static json_t *answer_of(struct audit_flow *f, struct store_view *v)
         json_array_append_new(silent, admin_node_name(v, f->question.without[i]));
     steps_gaps_say(f->trail, v, notes);
     if (json_array_size(silent) > 0)
-        json_array_append_new(notes, json_string(store_view_format(v) >= STORE_FORMAT_AUDIT
-                                                     ? "Nodes that did not respond may have records that are not "
-                                                       "replicated yet, and not shown."
-                                                     : "Records from nodes that did not respond are not shown."));
+        json_array_append_new(
+            notes,
+            json_string("Nodes that did not respond may have records that are not replicated yet, and not shown."));
     if (json_array_size(rows) == 0 && json_array_size(notes) == 0)
         json_array_append_new(notes, json_string("No matching command found in the audit log."));
-    /* Nodes send their newest notes whoever the actor is. */
-    bool may_lack_actor = f->query.who.n > 0 && store_view_format(v) < STORE_FORMAT_AUDIT;
-    if (more || (trail_has_more(f->trail) && (json_array_size(rows) > 0 || may_lack_actor)))
+    if (more || (trail_has_more(f->trail) && json_array_size(rows) > 0))
         json_array_append_new(notes, json_string(STEPS_MORE_NOTE));
     return json_pack("{s:o, s:o, s:o}", "silent", silent, "commands", rows, "notes", notes);
 }

@@ -21,7 +21,6 @@
 #include "node/admin/refusal.h"
 #include "node/core/runtime/proposal.h"
 #include "node/core/trace/trace.h"
-#include "node/groupware/scheduling/withdrawal.h"
 #include "protocol/admin/result.h"
 #include "store/modseq.h"
 #include "store/safe_defaults.h"

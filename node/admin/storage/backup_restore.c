@@ -79,7 +79,7 @@ static const char reused_hint[] = "If the user was removed and added again, and 
 static void result_explain(struct flow *f, const struct restore_order *o, const struct restore_result *r,
                            const struct skipped *s)
 {
-    bool skipped = s->n + s->removed + s->over_quota + s->conflicts + r->loaded.collections_left > 0;
+    bool skipped = s->n + s->removed + s->over_quota + s->conflicts > 0;
     if (r->account_made)
         flow_note(f, json_sprintf("Re-created %s.", o->account ? o->account : "removed users"));
     if (s->withheld)
@@ -104,10 +104,6 @@ static void result_explain(struct flow *f, const struct restore_order *o, const 
     if (r->loaded.items)
         flow_note(f, json_sprintf("Events, tasks and contacts restored: %llu. No invitations were sent.",
                                   (unsigned long long)r->loaded.items));
-    if (r->loaded.collections_left)
-        flow_note(
-            f, json_string("Calendars and contacts were NOT restored. Run mailctl upgrade finalize, and restore again. "
-                           "Re-created users then have to share them again."));
     if (s->conflicts)
         flow_note(f, json_sprintf("Room bookings that were not restored: %lld", (long long)s->conflicts));
     if (r->loaded.purged)
@@ -213,9 +209,8 @@ static void restore_run(struct flow *f, bool mail_only)
     json_object_set_new(f->answer, "over_quota_users", json_integer(skipped.over_quota));
     json_object_set_new(f->answer, "withheld", json_integer(skipped.withheld));
     if (!mail_only)
-        json_object_update_new(f->answer, json_pack("{s:I, s:I, s:I}", "item_count", (json_int_t)r.loaded.items,
-                                                    "booking_conflicts", (json_int_t)skipped.conflicts,
-                                                    "collections_left_out", (json_int_t)r.loaded.collections_left));
+        json_object_update_new(f->answer, json_pack("{s:I, s:I}", "item_count", (json_int_t)r.loaded.items,
+                                                    "booking_conflicts", (json_int_t)skipped.conflicts));
     if (retained)
         unmerged_report(f, &o, &r, &skipped);
     result_explain(f, &o, &r, &skipped);
@@ -274,7 +269,7 @@ static void restore(struct admin_call *c)
 ADMIN_OPERATION(backup_restore, 1290, restore,
     .name = "backup restore",
     .audit = AUDIT_FIRST,
-    .fails_if = "lost over_quota_users booking_conflicts collections_left_out "
+    .fails_if = "lost over_quota_users booking_conflicts "
                 "unmerged_users unmerged_messages unmerged_items unmerged_held_messages",
     .summary = "Restore users, a mailbox or a message from a backup",
     .about = "Adds missing mail, calendars and contacts to the running cluster and changes nothing that exists. Messages that are already in "
@@ -286,8 +281,7 @@ ADMIN_OPERATION(backup_restore, 1290, restore,
              "--since and --until select by the time a message was saved to its mailbox, not by its date.\n\n"
              "The exit status is 1 if a message could not be restored. `restore-losses.csv` in the node's data directory "
              "then lists them. It is also 1 if a restore of all users has named users who are over quota, and continued with "
-             "the others, if a room's booking conflicts with a present one, or if calendars and contacts have to wait for "
-             "`mailctl upgrade finalize`.\n\n"
+             "the others, or if a room's booking conflicts with a present one.\n\n"
              "Mail belongs to an account, not to its address. If the address now belongs to a different account, a "
              "restore of all users skips it and exits with 1, and --user is refused. --into-new-account overrides that.\n\n"
              "The same holds for a removed user who is still kept: use `mailctl user reinstate`. With --user and --into-new-account, "
