@@ -68,9 +68,6 @@ static void damaged(struct task *t)
     r->c->b->outstanding--;
     log_event(LOG_ERROR, "peer sent a damaged body, or one under a wrong name", LOG_U("peer", r->c->hello.node_id),
               LOG_E("error", r->status));
-    /* The event's earlier name, for alerts. */
-    log_event(LOG_ERROR, "peer sent a body under a wrong name", LOG_U("peer", r->c->hello.node_id),
-              LOG_E("error", r->status));
     receive_end(r, r->status);
 }
 
