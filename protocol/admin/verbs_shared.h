@@ -98,7 +98,7 @@ enum {
 #define BY_DOMAIN ARGS(ARG("domain", DOMAIN))
 #define BY_USER ARGS(ARG("user", ADDRESS))
 #define BY_USER_OR_DOMAIN ARGS(ARG("user", ADDRESS), ARG("domain", DOMAIN))
-#define ALL_LINKS {"all_links", ADMIN_BOOL, .help = "also read the link targets of mail that 0.6.0 has indexed, which may be in object storage"}
+#define ALL_LINKS {"all_links", ADMIN_BOOL, .help = "make a node of 0.8.0 read the link targets that its index lacks; later releases always search them"}
 #define MAIL_CRITERIA_NAMES "from message_id subject text since until mailbox"
 
 // clang-format on
