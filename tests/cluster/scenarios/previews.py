@@ -2,6 +2,7 @@
 import json
 import os
 
+from support import upgrading
 from support.api import Api
 from support.clock import Clock
 from support.cluster import check, wait_for
@@ -177,6 +178,27 @@ def rights(node, ann, other):
     check(ask(node, "user", "show", ann)["state"] == "active", "the preview has locked the user")
 
 
+def stored_auto(t):
+    """0.8.0 could store mailctl.confirm auto, which is read as the default."""
+    name, cluster = "mailctl.confirm", upgrading.previous_cluster(t, nodes=1)
+    node, old_export = cluster.nodes[0], os.path.join(t.folder("auto"), "export.jsonl")
+    node.ctl("settings", "set", name, "auto")
+    with open(old_export, "w") as f:
+        f.write(node.ctl("export").stdout)
+    upgrading.upgrade(cluster)
+    check(ask(node, "settings", "get", name)["value"] == "" and name not in node.ctl("export").stdout, "auto is shown")
+    check("expected yes or no" in node.ctl("settings", "set", name, "auto", ok=False).stderr, "auto can be set")
+    check(name not in node.ctl("apply", old_export, "--yes").stdout, "an old export changes the setting")
+    for way_back in ("revert", "apply"):
+        node.ctl("settings", "set", name, "no")
+        if way_back == "revert":
+            record = next(row for row in ask(node, "settings", "history", name)["changes"] if row["previous"] == "auto")
+            node.ctl("settings", "revert", name, str(record["record"]), "--yes")
+        else:
+            node.ctl("apply", old_export, "--yes")
+        check(ask(node, "cluster", "time")["confirm"], f"mailctl does not ask after {way_back}")
+
+
 def run(t):
     clock = Clock(t.folder("clock"), t.preset)
     cluster = t.cluster(nodes=1, env=clock.env)
@@ -196,3 +218,4 @@ def run(t):
     questions(t, node, ann)
     rights(node, ann, other)
     aliases(node, ann, bob)
+    stored_auto(t)
