@@ -140,11 +140,9 @@ void help_usage(const struct admin_verb *verb, struct buf *out)
         const char *open = a->required ? "" : "[", *close = a->required ? "" : "]";
         placeholder_name(a->name, name, sizeof(name));
         option_taught(a, option, sizeof(option));
-        if (a->inner)
+        if (a->inner || a->type == ADMIN_TOKEN)
             continue;
-        if (a->type == ADMIN_TOKEN)
-            buf_printf(out, " [%s]", name);
-        else if (a->type == ADMIN_PASSWORD)
+        if (a->type == ADMIN_PASSWORD)
             buf_append_str(out, " [--password-stdin]");
         else if (a->positional)
             buf_printf(out, " %s%s%s%s", open, name, a->type == ADMIN_LIST ? "…" : "", close);
@@ -170,7 +168,7 @@ static void arguments_write(const struct admin_verb *verb, struct buf *out)
     for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
         if (a->inner)
             continue;
-        if (a->type == ADMIN_PASSWORD)
+        if (admin_is_secret(a->type))
             snprintf(name, sizeof(name), "%s", a->name);
         else if (a->positional)
             placeholder_name(a->name, name, sizeof(name));

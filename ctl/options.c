@@ -128,6 +128,10 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
     uint64_t size;
     json_t *value;
 
+    if (a->type == ADMIN_TOKEN)
+        return err_set(detail, ERR_INVALID,
+                       "a token is not accepted as an argument, because other users can see a command line: omit it "
+                       "to be prompted, or pass it on standard input");
     placeholder_name(a->name, name, sizeof(name));
     if (a->unit_s && duration_parse_units(slice_str(text), a->unit_s, UINT32_MAX, &size) == 0) {
         value =
@@ -154,9 +158,6 @@ static int arg_set(struct options *o, const struct admin_arg *a, const char *tex
     }
     if (!value)
         return err_set(detail, ERR_INVALID, "%s: not valid UTF-8", name);
-    if (a->type == ADMIN_TOKEN)
-        o->warning = "a join token on the command line is deprecated, because other users can see it; "
-                     "pass it on standard input";
     if (a->type != ADMIN_LIST) {
         json_object_set_new(o->args, a->name, value);
         return 0;

@@ -31,7 +31,7 @@ static const char help[] =
     "  maild                    Run the node in the foreground.\n"
     "  maild --check-config     Check the configuration file and exit.\n"
     "  maild join               Join a cluster. Reads the token that mailctl node add printed from standard input.\n"
-    "                           Start maild afterwards. Deprecated: the token as an argument or with --token.\n"
+    "                           Start maild afterwards.\n"
     "        [--check]          Only compare the token with this node, which may be running. Exit codes: 0 a member "
     "of\n"
     "                           the token's cluster, 1 of another one, 3 of none, 4 cannot tell.\n"
@@ -70,7 +70,6 @@ enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2 };
 enum { ADDRESS_WAIT_S = 30 };
 
 struct arguments {
-    const char *token; /* of join, in its deprecated form */
     const char *config, *folder, *skipped;
     struct restore_options from;
     bool check_config, check, join, recover, lead, reset, yes, restore, skip, convert;
@@ -127,18 +126,13 @@ static int arguments_parse(int argc, char **argv, struct arguments *a)
             a->join_check = true;
         else if (a->join && !a->join_check && strcmp(argv[i], "--show-config") == 0)
             a->show_config = true;
-        else if (a->join && !a->token && strcmp(argv[i], "--token") == 0 && i + 1 < argc)
-            a->token = argv[++i];
-        else if (a->join && !a->token && strncmp(argv[i], "--token=", strlen("--token=")) == 0)
-            a->token = argv[i] + strlen("--token=");
-        else if (a->join && !a->token && argv[i][0] != '-')
-            a->token = argv[i];
+        else if (strncmp(argv[i], "--token", strlen("--token")) == 0 || (a->join && argv[i][0] != '-'))
+            return usage("join reads the token only from standard input, because other users can see a command line",
+                         NULL);
         else
             return usage("unexpected argument", argv[i]);
     }
     a->from.folder = a->folder;
-    if (a->token && (a->join_check || a->show_config))
-        return usage("--check and --show-config read the token from standard input", NULL);
     if (a->restore && !a->folder && !a->from.endpoint && !a->from.bucket)
         return usage("restore requires the backup directory or bucket", NULL);
     if (a->convert && !a->folder)
@@ -261,7 +255,7 @@ int main(int argc, char **argv)
     } else if (a.convert) {
         code = convert_command(c, a.folder, a.lead);
     } else if (a.join) {
-        code = a.join_check ? join_check_command(c) : join_command(c, a.token);
+        code = a.join_check ? join_check_command(c) : join_command(c);
     } else {
         code = run_node(c);
     }

@@ -198,8 +198,8 @@ def first_node(s, node):
         s.maild(line, code)
     s.ctl("status", 4, "maild is not running")
     s.ctl("status --no-such-option", 2)
-    for line in ("cluster join TOKEN", "cluster join --token TOKEN"):  # 2 if the form were rejected
-        s.ctl(line, 4, "maild is not running")
+    for line in ("cluster join TOKEN", "cluster join --token TOKEN"):
+        s.ctl(line, 2)
     node.start()
     s.maild("--config n1.conf", 1, "already running")
     routes(s, node, ["/healthz", "/readyz"], "no cluster")
@@ -446,11 +446,10 @@ def members(s, n1, n2, n3, n4):
         return [(m["role"], m["state"]) for m in data["members"]] == [("voter", "ok")] * 3
     token = invite(n2)
     n2.start()
-    if s.ctl("cluster join", text=token, node="n2") is None:  # not every release has both forms
-        s.execute("mailctl", ["--socket", "n2.sock", "cluster", "join", token], "")
+    s.ctl("cluster join", text=token, node="n2")
     token = invite(n3)
-    if not s.maild("join --config n3.conf TOKEN", TOKEN=token):
-        s.execute("maild", ["join", "--config", "n3.conf"], token)
+    s.maild("join --config n3.conf TOKEN", 2, TOKEN=token)
+    s.maild("join --config n3.conf", text=token)
     n3.start()
     s.ctl("status", when="three voters", until=all_voters)
     for line in ("member list", "cluster health", "cluster time", "uptime", "uptime --csv",

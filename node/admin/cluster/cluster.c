@@ -657,9 +657,7 @@ ADMIN_OPERATION(cluster_join, 20, cluster_join,
     .manual = "guide/installation.md",
     .examples = "mailctl cluster join\nssh n1 mailctl node add n2 mail2.example.org:7450 --json | jq -r .token | "
                 "mailctl cluster join\n",
-    .args = {{"token", ADMIN_TOKEN, REQUIRED,
-              .help = "deprecated, as is --token TOKEN, because other users can see a command line; omit it to be "
-                      "prompted, or to read the token from standard input"}},
+    .args = {{"token", ADMIN_TOKEN, REQUIRED, .help = "prompted for, or read from standard input"}},
     .columns = {{"cluster", "CLUSTER", ADMIN_TEXT}, {"name", "NODE", ADMIN_TEXT}},
     .wait = "until this node has caught up",
     .destroys = NOTHING,

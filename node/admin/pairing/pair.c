@@ -273,7 +273,7 @@ ADMIN_OPERATION(pair_accept, 142, pair_accept_token,
              "clusters have the same domain; the token then stays valid.",
     .manual = "guide/paired-clusters.md",
     .examples = "mailctl pair accept east\n",
-    .args = {PAIR_NAME_ARG, {"token", ADMIN_TOKEN, REQUIRED, .help = "omit it to be prompted, because other users can see a command line"},
+    .args = {PAIR_NAME_ARG, {"token", ADMIN_TOKEN, REQUIRED, .help = "prompted for, or read from standard input"},
              PAIR_ADVERTISE_ARG},
     .destroys = NOTHING,
     .done = "Paired with %s. Check the link on both clusters: mailctl pair list\n"

@@ -27,19 +27,15 @@ static bool token_read(char token_r[TOKEN_SIZE])
     return false;
 }
 
-int join_command(const struct config *c, const char *argument)
+int join_command(const struct config *c)
 {
     struct err_detail e = {{0}};
     char token[TOKEN_SIZE];
-    if (argument)
-        (void)fputs("maild: warning: a join token on the command line is deprecated, because other users can see it; "
-                    "pass it on standard input\n",
-                    stderr);
-    else if (!token_read(token))
+    if (!token_read(token))
         return JOIN_USAGE;
     if (folder_is_new(c->data) ? 0 : folder_take(c->data)) /* one that runs is told by mailctl cluster join */
         return JOIN_FAILED;
-    int rc = replication_join(c->data, c->name, argument ? argument : token, &e);
+    int rc = replication_join(c->data, c->name, token, &e);
     mem_wipe(token, sizeof token);
     if (rc)
         return fail(&e);

@@ -6,8 +6,7 @@
 
 enum { JOIN_DONE = 0, JOIN_FAILED = 1, JOIN_USAGE = 2, JOIN_NOT_YET = 3, JOIN_CANNOT_TELL = 4 };
 
-/* argument: the token from the command line, or NULL. */
-int join_command(const struct config *c, const char *argument);
+int join_command(const struct config *c);
 /* --check: is this node, running or stopped, a member of the token's cluster? */
 int join_check_command(const struct config *c);
 /* --show-config: prints what the cluster's nodes have in common in maild.conf, with this machine's addresses. */

@@ -358,7 +358,7 @@ static void help_contents(void **state)
     assert_true(help_has("settings list", "get ACME certificates for")); /* a link in the table */
     assert_true(help_has("domain sign", "\nSee also: /usr/share/doc/merlion/guide/dkim.md\n"));
     assert_true(help_has("status", "\nArguments:\n  --watch "));
-    assert_true(help_has("cluster join", "\n  TOKEN               deprecated"));
+    assert_true(help_has("cluster join", "\n  token               prompted for"));
     assert_true(help_has(NULL, "\n  user totp recovery-codes  Replace"));
     assert_true(help_has(NULL, "\n  user totp remove          Remove")); /* in the same column */
     assert_false(help_has("domain list", "Arguments:"));                 /* its only argument is internal */

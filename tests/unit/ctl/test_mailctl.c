@@ -331,36 +331,24 @@ static void preview_and_dry_run_agree(void **state)
     }
 }
 
-static void join_token_forms(void **state)
+static void tokens_come_only_from_stdin(void **state)
 {
-    static const char joined[] = "{\"ok\":true,\"data\":{\"cluster\":\"c1\",\"name\":\"n2\"}}\n";
-    static const char refused[] = "{\"ok\":false,\"code\":\"denied\",\"error\":\"expired\"}\n";
-    static const struct {
-        const char *line, *input, *answer;
-        int code;
-        bool warns;
-    } cases[] = {
-        {"cluster join", "T1\n", joined, 0, false},
-        {"cluster join T1", NULL, joined, 0, true},
-        {"cluster join --token T1", NULL, joined, 0, true},
-        {"cluster join --token=T1 --json", NULL, joined, 0, true},
-        {"cluster join T1", NULL, refused, 5, true},
-        {"cluster join T1 --json", NULL, refused, 5, false}, /* standard error stays one JSON value */
-    };
+    static const char *const refused[] = {"cluster join T1", "cluster join --token T1",
+                                          "cluster join --token=T1 --json", "pair accept east T1"};
+    struct server s = {.answers = {"{\"ok\":true,\"data\":{\"cluster\":\"c1\",\"name\":\"n2\"}}\n"}, .connections = 1};
     struct run r;
 
     (void)state;
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct server s = {.answers = {cases[i].answer}, .connections = 1};
-        server_start(&s);
-        run(&r, s.path, cases[i].input, cases[i].line);
-        server_stop(&s);
-        assert_int_equal(r.code, cases[i].code);
-        assert_string_equal(s.request[0], "{\"verb\":\"cluster join\",\"args\":{\"token\":\"T1\"}}\n");
-        assert_int_equal(strstr(r.err, "warning: a join token on the command line is deprecated") != NULL,
-                         cases[i].warns);
-        assert_null(strstr(r.err, "T1"));
+    server_start(&s);
+    for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+        run(&r, s.path, NULL, refused[i]);
+        assert_int_equal(r.code, 2);
+        assert_true(strstr(r.err, "standard input") && !strstr(r.err, "T1") && !strstr(r.out, "T1"));
     }
+    run(&r, s.path, "T1\n", "cluster join");
+    server_stop(&s);
+    assert_int_equal(r.code, 0);
+    assert_string_equal(s.request[0], "{\"verb\":\"cluster join\",\"args\":{\"token\":\"T1\"}}\n");
 }
 
 static void falls_back_to_the_name_of_the_previous_release(void **state)
@@ -633,7 +621,7 @@ int main(void)
         cmocka_unit_test(applies),
         cmocka_unit_test(applies_not),
         cmocka_unit_test(exports),
-        cmocka_unit_test(join_token_forms),
+        cmocka_unit_test(tokens_come_only_from_stdin),
         cmocka_unit_test(preview_and_dry_run_agree),
         cmocka_unit_test(falls_back_to_the_name_of_the_previous_release),
     };

@@ -51,9 +51,14 @@ static void test_usage(void **state)
     expect("--fly", 2, "unexpected argument --fly");
     expect("--help", 0, "--config FILE");
     expect("--version", 0, "maild ");
-    expect("join --config good.conf TOKEN MORE", 2, "unexpected argument MORE");
-    expect("join --config good.conf --token", 2, "unexpected argument --token");
-    expect("--config good.conf --token TOKEN", 2, "unexpected argument --token");
+    expect("join --config good.conf --fly", 2, "unexpected argument --fly");
+    static const char *const tokens[] = {"join SECRET", "join --token SECRET", "join --check SECRET",
+                                         "--token=SECRET join"};
+    for (size_t i = 0; i < sizeof tokens / sizeof tokens[0]; i++) {
+        struct ran r;
+        run(&r, tokens[i]);
+        assert_true(r.code == 2 && strstr(r.text, "only from standard input") && !strstr(r.text, "SECRET"));
+    }
     expect("--config nothere.conf", 2, "cannot read nothere.conf");
 }
 
@@ -88,9 +93,8 @@ static void test_check(void **state)
            "resolver.conf:9: [queue] resolvers = dns.example.org: expected");
     file_write(path_in(dir, "mistake.conf"), BASIC "[node]\nhostname = h;\n");
     expect("--config mistake.conf --check-config", 2, "remove the semicolon");
-    file_write(path_in(dir, "old.conf"),
-               BASIC "[store]\nmap_size_mb = 16384\n[queue]\nresolvers = 127.0.0.1\nca_file = soon.crt\n");
-    expect("--config old.conf --check-config", 0, "old.conf:9: warning: [store] map_size_mb is deprecated");
+    file_write(path_in(dir, "doubtful.conf"), BASIC "[tsl]\n[queue]\nresolvers = 127.0.0.1\nca_file = soon.crt\n");
+    expect("--config doubtful.conf --check-config", 0, "doubtful.conf:8: warning: unknown section [tsl]");
     file_write(path_in(dir, "moved.conf"), BASIC "[listener i]\nprotocol = imap\nlisten = 192.0.2.77:143\n");
     expect("--config moved.conf --check-config", 0,
            "moved.conf:10: warning: [listener i] listen: this machine does not");
@@ -104,13 +108,6 @@ static void test_start(void **state)
     (void)state;
     expect("join --config good.conf </dev/null", 2, "standard input");
     expect("join --config good.conf <rubbish.pem", 1, "not a join token");
-    static const char *const deprecated[] = {"join --config good.conf rubbish </dev/null",
-                                             "join --token rubbish --config good.conf </dev/null",
-                                             "join --config good.conf --token=rubbish </dev/null"};
-    for (size_t i = 0; i < sizeof deprecated / sizeof deprecated[0]; i++) {
-        expect(deprecated[i], 1, "warning: a join token on the command line is deprecated");
-        expect(deprecated[i], 1, "not a join token");
-    }
     assert_int_equal(mkdir(path_in(dir, "data"), 0700), 0);
     FILE *lock = fopen(path_in(dir, "data/lock"), "w");
     assert_non_null(lock);
