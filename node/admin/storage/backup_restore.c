@@ -264,8 +264,7 @@ static void restore(struct admin_call *c)
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-/* Without --source, the result also has item_count, booking_conflicts and collections_left_out, and with --retained-domain the
- * unmerged_* counts. */
+/* Without --source, the result also has item_count and booking_conflicts, and with --retained-domain the unmerged_* counts. */
 ADMIN_OPERATION(backup_restore, 1290, restore,
     .name = "backup restore",
     .audit = AUDIT_FIRST,
