@@ -4,9 +4,9 @@
  *   DIR/README                 what this is, for who finds it in some years
  *   DIR/bodies/NNNNNNNN.pack   messages' bodies, each once
  *   DIR/points/TIME/           everything as it was at one moment: TIME.part until it is whole
- *       state.NNNN             the state (store_export), in pieces
- *       list.NNNN              where each of its bodies is
- *       chunks.NNNN            instead of these two: where their chunks are in the packs (backup/chunks.h, backup/chain.h)
+ *       chunks.NNNN            where the chunks of the state (store_export) and of the list of its bodies are in the packs
+ *                              (backup/chunks.h, backup/chain.h)
+ *       state.NNNN, list.NNNN  instead, in a point from before format 5: the state and the list themselves, in pieces
  *       inventory              what the run found out about the packs and the other points (backup/inventory.h)
  *       keys                   what opens the state's secrets; may lack
  *       manifest               what there is, the last file written
@@ -104,7 +104,6 @@ struct backup_source {
     bool verify_all;              /* this run reads them all */
     const char *last_point;       /* the newest one that was written to this place; NULL: not known */
     bool chunked;                 /* store the metadata as chunks that points share */
-    bool chained;                 /* where possible, read and store only the changes */
     int64_t lock_ms; /* bucket only: all objects stay locked for at least this long after the run; 0: no Object Lock */
     bool lock_compliance;
     uint64_t reserve_bytes; /* free space below which it stops, with ERR_NOSPACE: the mail's own disk may be the same */

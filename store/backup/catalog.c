@@ -14,7 +14,7 @@ void catalog_header_write(const struct catalog_header *h, struct buf *out)
 {
     size_t start = buf_len(out);
     buf_append_str(out, "MLC");
-    buf_put_u8(out, h->compact ? VERSION_COMPACT : VERSION);
+    buf_put_u8(out, VERSION_COMPACT);
     buf_put_u32(out, h->key);
     buf_put_u64(out, h->generation);
     buf_put_u64(out, h->writer);
@@ -180,14 +180,11 @@ static void path_write(const char *path, const char *before, struct buf *out)
     buf_append_str(out, path + shared);
 }
 
-static void extent_write(const struct extent *x, const struct extent *before, bool compact, struct buf *out)
+static void extent_write(const struct extent *x, const struct extent *before, struct buf *out)
 {
-    const unsigned fields = compact ? fields_needed(x, before) : HAS_ALL;
-    if (compact)
-        buf_put_u8(out, (uint8_t)fields);
-    else
-        buf_put_bytes(out, slice_str(x->path));
-    if (compact && (fields & HAS_PATH))
+    const unsigned fields = fields_needed(x, before);
+    buf_put_u8(out, (uint8_t)fields);
+    if (fields & HAS_PATH)
         path_write(x->path, before->path, out);
     if (fields & HAS_OBJECT) {
         buf_put_u64(out, x->object.writer);
@@ -199,13 +196,13 @@ static void extent_write(const struct extent *x, const struct extent *before, bo
         buf_put_u32(out, x->size);
 }
 
-void catalog_write(const struct catalog *c, bool compact, struct buf *out)
+void catalog_write(const struct catalog *c, struct buf *out)
 {
     static const struct extent none;
     buf_put_u64(out, c->cluster);
     buf_put_u32(out, (uint32_t)c->extent_n);
     for (size_t i = 0; i < c->extent_n; i++)
-        extent_write(&c->extents[i], i ? &c->extents[i - 1] : &none, compact, out);
+        extent_write(&c->extents[i], i ? &c->extents[i - 1] : &none, out);
     buf_put_u32(out, (uint32_t)c->garbage_n);
     for (size_t i = 0; i < c->garbage_n; i++) {
         buf_put_u64(out, c->garbage[i].writer);

@@ -27,7 +27,7 @@ struct catalog_header {
     uint64_t writer; /* random; one for each run */
     uint8_t salt[CATALOG_SALT_SIZE];
     uint64_t size;
-    bool compact; /* version 2, which needs STORE_FORMAT_BACKUP_CHAINS */
+    bool compact; /* of one that was read: it has version 2. No other is written */
 };
 void catalog_header_write(const struct catalog_header *h, struct buf *out);
 /* From the start of `stored`. ERR_CORRUPT, ERR_VERSION. */
@@ -60,7 +60,7 @@ struct catalog {
     size_t garbage_n, garbage_cap;
 };
 void catalog_close(struct catalog *c); /* all zero is an empty one */
-void catalog_write(const struct catalog *c, bool compact, struct buf *out);
+void catalog_write(const struct catalog *c, struct buf *out);
 int catalog_read(struct slice plain, bool compact, struct catalog *c_r); /* ERR_CORRUPT; nothing to close then */
 
 /* Where a function takes a path that ends with "/", it means all files below that directory. */

@@ -38,7 +38,7 @@ static bool needs_second_base(const struct run *r, const struct manifest *m)
 
 bool run_may_extend(struct run *r)
 {
-    if (!r->s->chained || r->s->verify_all || !r->last || strcmp(r->last->point.name, r->newest) != 0)
+    if (r->s->verify_all || !r->last || strcmp(r->last->point.name, r->newest) != 0)
         return false;
     const struct manifest *m = &r->last->manifest;
     if (!m->chain || m->lost || m->refers != r->s->refer_to_cold || m->delta_n == MANIFEST_DELTAS_MAX)

@@ -126,9 +126,8 @@ static void packs_write(const struct manifest *m, struct buf *out)
 void manifest_write(const struct manifest *m, struct buf *out)
 {
     size_t start = buf_len(out);
-    unsigned version = m->chain ? 4 : m->chunks ? 3 : m->cold ? 2 : 1;
-    buf_printf(out, HEADING " %u\n", version);
-    for (size_t i = 0; i < field_counts[version]; i++)
+    buf_printf(out, HEADING " %d\n", VERSION_MAX);
+    for (size_t i = 0; i < field_counts[VERSION_MAX]; i++)
         buf_printf(out, "%s %" PRIu64 "\n", fields[i].name,
                    *(const uint64_t *)(const void *)((const char *)m + fields[i].place));
     if (m->pairings)

@@ -3,7 +3,8 @@
  * further field "cold". One whose metadata is in chunks has "merlion backup 3", "cold" and "chunks".
  *
  * "merlion backup 4" has a chain (chain.h): all fields, then "delta BYTES ENTRIES" for each delta. Every run reads all manifests, so
- * packs that are mostly in use are only bits there: "packs N BITS" names pack N + i for each bit i. Pure. */
+ * packs that are mostly in use are only bits there: "packs N BITS" names pack N + i for each bit i. Only this version is written.
+ * Pure. */
 #ifndef STORE_BACKUP_MANIFEST_H
 #define STORE_BACKUP_MANIFEST_H
 

@@ -1,4 +1,4 @@
-/* Writes the state and the list of a new restore point: as files of its own, or as chunks (chunks.h). */
+/* Writes the state and the list of a new restore point as chunks (chunks.h). */
 #include "store/backup/run.h"
 
 enum {
@@ -12,11 +12,6 @@ bool run_may_share(const struct run *r)
 {
     const int64_t age_ms = r->s->now_ms - r->inventory.metadata_ms;
     return age_ms >= 0 && age_ms < (r->s->chunked ? AFRESH_MS : DIRECTORY_AFRESH_MS);
-}
-
-static bool is_in_packs(const struct run *r)
-{
-    return r->s->chunked || r->s->chained;
 }
 
 static void chunks_begin(struct run *r)
@@ -34,10 +29,10 @@ static void chunks_begin(struct run *r)
     entries_sort(&r->chunks.reusable);
 }
 
-static int part_write(struct run *r, struct pieces *file, uint64_t at, struct slice part, const char *what)
+static int part_write(struct run *r, struct slice part, const char *what)
 {
     struct chunk_writer *chunks = r->manifest.delta_n ? &r->chain : &r->chunks;
-    const int rc = is_in_packs(r) ? chunk_write(chunks, part, r->e) : pieces_write(file, at, part, r->e);
+    const int rc = chunk_write(chunks, part, r->e);
     return rc ? rc : run_step(r, what);
 }
 
@@ -53,21 +48,18 @@ static int part_check(struct run *r, struct store_import *check, struct slice pa
 
 int run_state_write(struct run *r, struct snapshot *snapshot)
 {
-    struct pieces file = {.dir = &r->dir, .name = "state", .writes = true};
     struct buf part = {0};
     struct store_import *check = store_import_check();
     int rc = 0;
-    if (is_in_packs(r))
-        chunks_begin(r);
+    chunks_begin(r);
     while (rc == 0 && (rc = snapshot_next(snapshot, &part)) == 0 && buf_len(&part)) {
         if ((rc = part_check(r, check, buf_slice(&part))) == 0)
-            rc = part_write(r, &file, r->manifest.state, buf_slice(&part), "copying accounts and mailboxes");
+            rc = part_write(r, buf_slice(&part), "copying accounts and mailboxes");
         r->manifest.state += buf_len(&part);
     }
     buf_close(&part);
     store_import_abort(&check);
-    const int closed = pieces_close(&file, r->e);
-    return rc ? rc : closed;
+    return rc;
 }
 
 static bool ends_chunk(const struct entry *entry)
@@ -77,7 +69,6 @@ static bool ends_chunk(const struct entry *entry)
 
 static int list_copy(struct run *r, struct list_reader *list)
 {
-    struct pieces file = {.dir = &r->dir, .name = "list", .writes = true};
     struct buf part = {0};
     int rc = 0;
     for (; list->at < list->n && rc == 0; list->at++) {
@@ -89,13 +80,11 @@ static int list_copy(struct run *r, struct list_reader *list)
         entry_write(&entry, buf_reserve(&part, ENTRY_SIZE));
         buf_commit(&part, ENTRY_SIZE);
         if ((!r->manifest.delta_n && ends_chunk(&entry)) || buf_len(&part) == STEP_BYTES || list->at + 1 == list->n) {
-            rc = part_write(r, &file, (list->at + 1) * ENTRY_SIZE - buf_len(&part), buf_slice(&part),
-                            "listing messages");
+            rc = part_write(r, buf_slice(&part), "listing messages");
             buf_truncate(&part, 0);
         }
     }
     buf_close(&part);
-    pieces_close(&file, NULL);
     return rc;
 }
 
@@ -111,8 +100,8 @@ static int chain_begin(struct run *r)
 static int chunks_end(struct run *r)
 {
     struct pieces file = {.dir = &r->dir, .name = "chunks", .writes = true};
-    int rc = r->s->chained ? chain_begin(r) : 0;
-    const struct slice index = buf_slice(r->s->chained ? &r->chain.index : &r->chunks.index);
+    int rc = chain_begin(r);
+    const struct slice index = buf_slice(&r->chain.index);
     r->manifest.chunks += buf_len(&r->chunks.index) / ENTRY_SIZE;
     r->manifest.chain = buf_len(&r->chain.index) / ENTRY_SIZE;
     r->result->metadata_bytes = r->chunks.written_bytes + r->chain.written_bytes + index.n;
@@ -130,7 +119,7 @@ int run_list_write(struct run *r)
     int rc = list_copy(r, list);
     mem_free(list);
     pieces_close(&from, NULL);
-    if (rc || !is_in_packs(r) || (rc = chunks_end(r)) != 0)
+    if (rc || (rc = chunks_end(r)) != 0)
         return rc;
     if (r->s->chunked && !r->manifest.delta_n) {
         pieces_close(&r->list_copy, NULL);

@@ -229,15 +229,13 @@ void repository_close(struct repository **rp)
 
 /* ---- storing ---- */
 
-int repository_begin(struct repository *r, uint64_t cluster, bool compact, const struct backup_owner *owner,
-                     struct err_detail *e)
+int repository_begin(struct repository *r, uint64_t cluster, const struct backup_owner *owner, struct err_detail *e)
 {
     if (r->header.generation && r->catalog.cluster != cluster)
         return err_set(e, ERR_CONFLICT, "%s contains backups of another cluster: specify a different location",
                        backup_place_name(&r->place));
     r->catalog.cluster = cluster;
     r->owner = *owner;
-    r->compact = compact;
     while (r->writer == 0)
         random_bytes(&r->writer, sizeof r->writer);
     return owner->claim ? owner->claim(owner->arg, r->header.writer, r->writer, e) : 0;
@@ -284,7 +282,7 @@ static int catalog_encrypt(struct repository *r, uint32_t reserved, struct catal
     size_t garbage_n = r->catalog.garbage_n;
     if (reserved > r->next)
         catalog_garbage_add(&r->catalog, (struct garbage){r->writer, r->next, reserved, true});
-    catalog_write(&r->catalog, h->compact, &plain);
+    catalog_write(&r->catalog, &plain);
     r->catalog.garbage_n = garbage_n;
     h->size = buf_len(&plain);
     random_bytes(h->salt, sizeof h->salt);
@@ -299,7 +297,7 @@ static int catalog_encrypt(struct repository *r, uint32_t reserved, struct catal
 
 int repository_store_catalog(struct repository *r, bool last, struct err_detail *e)
 {
-    struct catalog_header h = {.generation = generation_next(r), .writer = r->writer, .compact = r->compact};
+    struct catalog_header h = {.generation = generation_next(r), .writer = r->writer};
     struct err_detail why = {{0}};
     struct buf stored = {0};
     uint32_t reserved = r->next + (last ? 0 : RESERVE_MIN + (uint32_t)(r->catalog.extent_n / RESERVE_SHARE));

@@ -51,10 +51,8 @@ int repository_lock(struct repository *r, const struct bucket_lock *lock, bool e
 
 /* ---- changes ---- */
 
-/* Comes before any change. Writes nothing. ERR_CONFLICT: the repository belongs to another cluster.
- * compact: as in catalog_header. */
-int repository_begin(struct repository *r, uint64_t cluster, bool compact, const struct backup_owner *owner,
-                     struct err_detail *e);
+/* Comes before any change. Writes nothing. ERR_CONFLICT: the repository belongs to another cluster. */
+int repository_begin(struct repository *r, uint64_t cluster, const struct backup_owner *owner, struct err_detail *e);
 int repository_append(struct repository *r, const char *path, struct slice data, struct err_detail *e);
 int repository_rename(struct repository *r, const char *from, const char *to, struct err_detail *e);
 void repository_remove(struct repository *r, const char *path);

@@ -26,7 +26,6 @@ struct repository {
     struct lru versions; /* repository_versions.c */
     bool salvaged;
 
-    bool compact; /* of the catalogs that are written */
     struct backup_owner owner;
     struct bucket_lock lock; /* until_ms 0: none */
     uint64_t writer;

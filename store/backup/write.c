@@ -436,15 +436,14 @@ static int keys_put(struct run *r)
 static int finish(struct run *r)
 {
     struct buf text = {0};
-    r->result->metadata_bytes = r->manifest.state + r->list.n * ENTRY_SIZE; /* unless they become chunks */
     int rc = list_close(&r->list, r->e);
-    if (rc == 0 && (r->folder.repository || r->s->chained))
+    if (rc == 0)
         rc = run_list_write(r);
     if (rc == 0)
         rc = keys_put(r);
     if (rc == 0)
         rc = run_inventory_write(r);
-    for (size_t i = 0; r->s->chained && i < r->manifest.pack_n; i++)
+    for (size_t i = 0; i < r->manifest.pack_n; i++)
         if (is_mostly_used(r, &r->manifest.packs[i]))
             r->manifest.packs[i].bytes = PACK_MOSTLY_USED;
     manifest_write(&r->manifest, &text);
@@ -509,13 +508,12 @@ static int begin(struct run *r, const struct backup_place *place)
     int rc = backup_folder_open(&r->folder, place, s->encrypt ? BACKUP_WRITE_ENCRYPTED : BACKUP_WRITE, r->e);
     struct repository *repository = r->folder.repository;
     r->result->encrypted = repository != NULL;
-    if (repository && (rc = repository_begin(repository, s->cluster_id, s->chained, &s->owner, r->e)) == 0)
+    if (repository && (rc = repository_begin(repository, s->cluster_id, &s->owner, r->e)) == 0)
         rc = folder_open(NULL, s->scratch, true, &r->scratch, r->e);
     ENSURE(rc || !s->chunked || repository);
     if (rc || (rc = last_open(r, place)) != 0 || (rc = run_inspect(r)) != 0 || (rc = lock(r)) != 0)
         return rc;
-    if (s->chained)
-        run_track(r);
+    run_track(r);
     r->may_extend = run_may_extend(r);
     if (repository)
         run_prune(r); /* a lower `keep` is the only way to make room there */

@@ -55,7 +55,6 @@ static int point_write(unsigned mode, bool verify_all)
                                          .verify_ms = COLD_HOUR_MS,
                                          .verify_all = verify_all,
                                          .chunked = mode % KINDS == CHUNKED,
-                                         .chained = mode >= KINDS,
                                          .encrypt = mode % KINDS != PLAIN,
                                          .scratch = scratch,
                                          .watch = watch,
@@ -71,9 +70,15 @@ static void directories_remove(void)
     fuzz_folder_remove(scratch);
 }
 
+/* Backups without a chain are no longer written. Those of the archive have the checksums and the cipher of corrupt.c. */
 static void layout_make(struct layout *l, unsigned mode)
 {
-    ENSURE(point_write(mode, true) == 0);
+    static const char *const names[KINDS] = {"plain", "encrypted", "chunked"};
+    if (mode < KINDS)
+        shell_in("/", "mkdir -p %s && tar xf %s/tests/fuzz/unchained-backups.tar.xz -C %s --strip-components=1 %s", dir,
+                 source_folder, dir, names[mode]);
+    else
+        ENSURE(point_write(mode, true) == 0);
     for (unsigned i = 0; mode >= KINDS && i < DELTAS; i++) {
         const unsigned body = BODY_COUNT + mode * DELTAS + i;
         cold_append(&node, body, body + 1, true);

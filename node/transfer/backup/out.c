@@ -120,7 +120,6 @@ int backup_out(struct services *s, const struct backup_order *o, const struct ba
                                          .verify_all = o->verify_all,
                                          .last_point = o->last_point,
                                          .chunked = o->place->bucket && s->replication,
-                                         .chained = true,
                                          .lock_ms = o->lock_ms,
                                          .lock_compliance = o->lock_compliance,
                                          .reserve_bytes = o->reserve_bytes,

@@ -10,8 +10,6 @@
 
 static const int64_t MINUTE_MS = 60000, HOUR_MS = 3600000, DAY_MS = 86400000, START_MS = 1800000000000;
 
-static bool chained; /* for setup */
-
 struct bench {
     struct cold_bucket unused;
     struct cold_node node;
@@ -54,7 +52,6 @@ static inline int setup(void **state)
                                   .cluster_id = 7,
                                   .now_ms = START_MS,
                                   .chunked = true,
-                                  .chained = chained,
                                   .scratch = folder_make(),
                                   .watch.step = step,
                                   .hold = hold,

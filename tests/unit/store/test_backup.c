@@ -293,7 +293,8 @@ static void test_keep(void **state)
     fx_keep_days(&t->f, 0);
     mail(t, 1, 60);
     run_well(t, t->dir);
-    uint64_t before = packs_bytes(t->dir);
+    const char *before = path_in(folder_make(), "packs");
+    shell_in(t->dir, "ls bodies > %s", before);
     fx_expunge(&t->f, t->inbox, "1:29,31:59", true);
     fx_upkeep(&t->f);
     t->s.retention.keep = 1;
@@ -301,9 +302,10 @@ static void test_keep(void **state)
     assert_true(t->r.removed == 1 && t->r.bodies == 2);
     assert_int_equal(backup_points(AT(t->dir), points_count, &n, &t->e), 0);
     assert_int_equal(n, 1);
+    t->s.now_ms += 24 * 3600 * 1000; /* a delta would move no bodies */
     run_well(t, t->dir);
     assert_int_equal(t->r.added, 2);
-    assert_true(packs_bytes(t->dir) < before / 20);
+    shell_in(t->dir, "! ls bodies | grep -Ff %s", before);
     assert_int_equal(check(t, t->dir, NULL, 2), 0);
 }
 
@@ -391,14 +393,15 @@ static unsigned flips(struct bench *t, const char *path, size_t apart)
 
 static void test_damage(void **state)
 {
-    static const char *const files[] = {"manifest", "keys", "list.0000", "state.0000"};
+    static const char *const files[] = {"manifest", "keys", "chunks.0000"};
     struct bench *t = *state;
     t->s.pack_bytes = 0;
     mail(t, 1, 8);
     run_well(t, t->dir);
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
-        assert_true(flips(t, path_in(t->dir, "points/%s/%s", t->r.name, files[i]), i < 2 ? 1 : 41) > 8);
+        assert_true(flips(t, path_in(t->dir, "points/%s/%s", t->r.name, files[i]), 1) > 8);
     assert_true(flips(t, path_in(t->dir, "bodies/00000001.pack"), 7) > 100);
+    assert_true(flips(t, path_in(t->dir, "bodies/00000002.pack"), 41) > 8); /* the metadata */
     assert_int_equal(check(t, t->dir, NULL, 8), 0);
     /* Without the file, the next run writes its bodies anew. */
     assert_int_equal(unlink(path_in(t->dir, "bodies/00000001.pack")), 0);
@@ -599,29 +602,56 @@ static void test_conversion(void **state)
 
 /* ---- what lasts ---- */
 
-static void test_formats(void **state)
+/* The archive has backups of mail(t, 1, 8) as they were written before format 5. The next run shares their bodies. */
+static void test_unchained_backups(void **state)
 {
-    static const char text[] =
-        "merlion backup 1\ncluster 1\nindex 2\nterm 3\ntime 4\nformat 5\nstate 6\nbodies 7\nlost 8\n"
-        "keys 9\npack 3 10\npack 12 11\nchecksum ";
-    struct manifest m = {
-        .cluster = 1, .index = 2, .term = 3, .time_ms = 4, .format = 5, .state = 6, .bodies = 7, .lost = 8, .keys = 9};
-    struct manifest got;
+    static const char *const names[] = {"plain", "encrypted", "chunked"};
+    struct bench *t = *state;
+    const char *all = t->dir;
+    shell_in(all, "tar xf %s/tests/unit/store/unchained-backups.tar.xz", source_folder);
+    mail(t, 1, 8);
+    t->dir = path_in(all, "plain");
+    assert_true(flips(t, path_in(t->dir, "points/20231114T221320Z/list.0000"), 41) > 8);
+    assert_true(flips(t, path_in(t->dir, "points/20231114T221320Z/state.0000"), 41) > 8);
+    const struct sum128 then = fx_digest(&t->f);
+    mail(t, 20, 1);
+    t->s.scratch = folder_make();
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *dir = path_in(all, "%s", names[i]);
+        assert_int_equal(check(t, dir, NULL, 8), 0);
+        state_same(t, dir, NULL, then);
+        t->s.encrypt = i > 0;
+        t->s.chunked = i == 2;
+        run_well(t, dir);
+        assert_int_equal(t->r.added, 1);
+        assert_int_equal(check(t, dir, NULL, 9), 0);
+        state_same(t, dir, "20231114T221320Z", then);
+    }
+}
+
+static void test_old_manifests(void **)
+{
+    static const char *const further[] = {"", "cold 12\n", "cold 12\nchunks 13\n"};
+    for (unsigned version = 1; version <= 3; version++) {
+        struct manifest got;
+        struct buf b = {};
+        buf_printf(&b,
+                   "merlion backup %u\ncluster 1\nindex 2\nterm 3\ntime 4\nformat 5\nstate 6\nbodies 7\nlost 8\n"
+                   "keys 9\n%spack 3 10\npack 12 11\n",
+                   version, further[version - 1]);
+        buf_printf(&b, "checksum %016llx\n", (unsigned long long)checksum64(buf_slice(&b)));
+        assert_int_equal(manifest_read(buf_slice(&b), &got), 0);
+        assert_true(got.keys == 9 && got.cold == (version > 1 ? 12 : 0) && got.chunks == (version > 2 ? 13 : 0));
+        assert_true(got.pack_n == 2 && manifest_pack(&got, 3)->bytes == 10 && !manifest_pack(&got, 4));
+        manifest_close(&got);
+        buf_close(&b);
+    }
+}
+
+static void test_entry_format(void **)
+{
     struct entry e = {.email_id = 0x0102030405060708, .pack = 9, .offset = 10, .length = 11}, same;
-    struct buf b = {0};
     uint8_t raw[ENTRY_SIZE];
-    (void)state;
-    manifest_pack_add(&m, 12, 11);
-    manifest_pack_add(&m, 3, 4);
-    manifest_pack_add(&m, 3, 6);
-    manifest_write(&m, &b);
-    assert_true(slice_eq(slice_first(buf_slice(&b), sizeof text - 1), slice_str(text)));
-    assert_int_equal(buf_len(&b), sizeof text - 1 + 17);
-    assert_int_equal(manifest_read(buf_slice(&b), &got), 0);
-    assert_true(got.keys == 9 && got.pack_n == 2 && manifest_pack(&got, 3)->bytes == 10 && !manifest_pack(&got, 4));
-    manifest_close(&got);
-    manifest_close(&m);
-    buf_close(&b);
     memset(e.hash.b, 0xab, BODY_HASH_SIZE);
     entry_write(&e, raw);
     assert_memory_equal(raw, "\x08\x07\x06\x05\x04\x03\x02\x01\xab", 9);
@@ -681,7 +711,9 @@ int main(void)
                                        TEST(test_stopped),
                                        TEST(test_damage),
                                        TEST(test_refusals),
-                                       TEST(test_formats),
+                                       TEST(test_unchained_backups),
+                                       TEST(test_old_manifests),
+                                       TEST(test_entry_format),
                                        TEST(test_pieces),
                                        TEST(test_hard_link),
                                        TEST(test_number),

@@ -210,7 +210,7 @@ static void test_small_packs_are_merged(void **state)
         most = packs > most ? packs : most;
         backup_close(&b);
     }
-    assert_true(most <= (chained ? 160 : 130) && packs < 30);
+    assert_true(most <= 160 && packs < 30);
     assert_int_equal(readable(t, NULL), 140);
 }
 
@@ -314,22 +314,14 @@ static void test_restore_from_versions(void **state)
 
 static void test_formats(void **state)
 {
-    static const char manifest[] =
-        "merlion backup 3\ncluster 1\nindex 0\nterm 0\ntime 0\nformat 0\nstate 0\nbodies 0\nlost 0\n"
-        "keys 0\ncold 0\nchunks 5\nchecksum ";
     static const char inventory[] = "MLI\1"
                                     "\1\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0\1"
                                     "\1\0\0\0\5\0\0\0\6\0\0\0\0\0\0\0\1"
                                     "\40\0\0\0point";
     static const char point[BACKUP_NAME] = "point";
-    struct manifest m = {.cluster = 1, .chunks = 5};
     struct inventory i = {.verified_ms = 1, .metadata_ms = 2, .frequent_ms = 3, .lock = {4, true}};
     struct buf b = {0};
     (void)state;
-    manifest_write(&m, &b);
-    assert_memory_equal(buf_slice(&b).p, manifest, sizeof manifest - 1);
-    assert_true(manifest_read(buf_slice(&b), &m) == 0 && m.chunks == 5);
-    buf_clear(&b);
     manifest_pack_add(&i.sizes, 5, 6);
     manifest_pack_add(&i.damaged, 5, 0);
     buf_append(&i.damaged_points, point, sizeof point);
@@ -360,7 +352,5 @@ int main(void)
                                        TEST(test_kept_objects_stay_locked),
                                        TEST(test_restore_from_versions),
                                        cmocka_unit_test(test_formats)};
-    const int failed = cmocka_run_group_tests(tests, NULL, NULL);
-    chained = true;
-    return failed + cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

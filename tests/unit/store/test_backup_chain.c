@@ -375,15 +375,11 @@ static void test_nightly_directory_points_are_independent(void **state)
     assert_int_equal(run_checked(t, MINUTE_MS), 2);
 }
 
-static void test_upgrade_and_verify(void **state)
+static void test_verify(void **state)
 {
     struct bench *t = *state;
-    t->s.chained = false;
     mail(t, 40);
     run_after(t, 0);
-    assert_memory_equal(versioned_bucket_find(&t->bucket, "backup-catalog.0")->data->p, "MLC\1", 4);
-    t->s.chained = true;
-    full_pass_expect(t, MINUTE_MS, 0);
     t->s.verify_all = true;
     full_pass_expect(t, MINUTE_MS, 0);
     assert_int_equal(backup_points(&t->place, point_check, t, &t->e), 0);
@@ -439,7 +435,7 @@ static void test_catalog_and_row_formats(void **state)
     catalog_append(&c, &(struct extent){"ab", 0, {1, 3}, 3, EXTENT_MAX});
     catalog_append(&c, &(struct extent){"ac", 0, {1, 4}, 3, 5});
     for (unsigned round = 0; round < 2; round++) {
-        catalog_write(&c, true, &b);
+        catalog_write(&c, &b);
         catalog_close(&c);
         assert_true(slice_eq(buf_slice(&b), slice_make(golden, sizeof golden - 1)));
         for (size_t n = 0; n <= buf_len(&b); n++)
@@ -464,10 +460,9 @@ int main(void)
                                        TEST(test_corrupt_directory_chain_is_not_extended),
                                        TEST(test_kept_directory_points_have_two_bases),
                                        TEST(test_nightly_directory_points_are_independent),
-                                       TEST(test_upgrade_and_verify),
+                                       TEST(test_verify),
                                        TEST(test_a_corrupt_store_is_not_backed_up),
                                        cmocka_unit_test(test_manifest_format),
                                        cmocka_unit_test(test_catalog_and_row_formats)};
-    chained = true;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

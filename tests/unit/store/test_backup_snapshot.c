@@ -79,6 +79,5 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_no_view_waits_for_the_bucket, setup, teardown)};
-    chained = true;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
