@@ -426,7 +426,6 @@ static const struct backend_mailbox_ops mailbox_ops = {
 };
 
 static const struct backend_sieve_ops sieve_ops = {
-    .available = backend_scripts_available,
     .list = backend_scripts_list,
     .get = backend_script_get,
     .room = backend_script_room,

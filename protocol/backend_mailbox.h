@@ -18,14 +18,12 @@ enum {
     ACCOUNT_MAILBOXES_MAX = 10000,     /* subscribed names that do not exist too */
     ACCOUNT_SHARES_MAX = 500,          /* members of an account, and accounts that one is a member of */
     ACCOUNT_NOTE_OCTETS_MAX = 1 << 20, /* annotations, and rights in single mailboxes */
-    ACCOUNT_KEYWORD_MB_MAX = 16,       /* keywords beyond the first NARROW_KEYWORDS_MAX of each mailbox */
+    ACCOUNT_KEYWORD_MB_MAX = 16,       /* keywords beyond the first 64 of each mailbox */
     MESSAGES_IN_MAILBOX_MAX = 1 << 24,
     MAILBOX_NOTES_MAX = 100,             /* private ones, and as many shared ones; */
     MAILBOX_NOTE_OCTETS_MAX = 16 * 1024, /* the same, with their names */
     NOTE_NAME_MAX = 255,
-    NAME_OCTETS_MAX = 1000,       /* of a mailbox, in UTF-8 */
-    NARROW_NAME_OCTETS_MAX = 255, /* while backend_view_ops.narrow_limits is true */
-    NARROW_KEYWORDS_MAX = 64,     /* the same, instead of KEYWORDS_MAX */
+    NAME_OCTETS_MAX = 1000, /* of a mailbox, in UTF-8 */
     NAME_LEVELS_MAX = 20,
     RENAME_MAILBOXES_MAX = 1000,        /* the one that is named, and those below it */
     APPEND_SUMMARIES_MAX = 1280 * 1024, /* octets. One APPEND is one step, however many messages it has */
@@ -105,8 +103,6 @@ struct backend_view_ops {
      * that is 0 afterwards, the listing may be incomplete or inexact, and must be discarded. */
     void (*mailbox_range)(struct backend_view *v, struct name_range range, size_t *rows_left,
                           bool (*each)(void *arg, const struct mailbox_info *info), void *arg);
-    /* Does the cluster still run a format with the lower limits on names and keywords? */
-    bool (*narrow_limits)(struct backend_view *v);
     /* Accounts that share something with the viewer. Stops when each returns false. */
     void (*sharer_each)(struct backend_view *v, bool (*each)(void *arg, uint64_t account), void *arg);
     /* Who has rights in a mailbox, its owner first. Stops when each returns false. */

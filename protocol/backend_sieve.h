@@ -5,7 +5,7 @@
  *
  *   ERR_NOTFOUND  NONEXISTENT      ERR_TOOBIG    QUOTA/MAXSIZE       ERR_INVALID  not a valid name
  *   ERR_EXISTS    ALREADYEXISTS    ERR_MESSAGES  QUOTA/MAXSCRIPTS    ERR_DENIED   the user may not log in any more
- *   ERR_CONFLICT  ACTIVE           ERR_QUOTA     QUOTA               ERR_VERSION  the cluster's format has no scripts */
+ *   ERR_CONFLICT  ACTIVE           ERR_QUOTA     QUOTA */
 #ifndef PROTOCOL_BACKEND_SIEVE_H
 #define PROTOCOL_BACKEND_SIEVE_H
 
@@ -27,8 +27,6 @@ struct script_write {
 /* All but `write` are immediate, may be called on any thread, and read this node's state: run `sync` first. Those that return
  * int may also fail with ERR_UNAVAILABLE. Slices given to a callback are valid until it returns. */
 struct backend_sieve_ops {
-    /* 0 or ERR_VERSION. No write may be started before this has returned 0. */
-    int (*available)(struct backend *b);
     /* In bytewise order of names. */
     int (*list)(struct backend *b, uint64_t account, void (*each)(void *arg, struct slice name, bool active),
                 void *arg);

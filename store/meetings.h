@@ -15,6 +15,6 @@ enum {
 
 /* Adds a SCHEDULE_REVIEW job to a command that writes one account's items without scheduling, if it has meetings that are not over.
  * is_import: only meetings that have a record count. Returns whether it has added one. */
-bool meetings_review_add(struct store_view *v, struct arena *a, Merlion__Command *command, bool is_import);
+bool meetings_review_add(struct arena *a, Merlion__Command *command, bool is_import);
 
 #endif

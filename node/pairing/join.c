@@ -9,11 +9,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static int origin_set(struct frame *job, uint64_t peer, struct err_detail *e)
+static int origin_set(struct frame *job, struct err_detail *e)
 {
     struct setting_command setting;
     char origin[24];
-    snprintf(origin, sizeof origin, "%" PRIu64, pair_origin_choose(job->services->pairing->cluster, peer));
+    snprintf(origin, sizeof origin, "%" PRIu64, job->services->pairing->cluster);
     setting_command(&setting, ID_ORIGIN_SETTING, slice_str(origin));
     setting.op.only_if_absent = true;
     struct err_detail why;
@@ -46,7 +46,7 @@ static int record_admit(const struct pairing *p, struct store_view *v, struct pa
 static int record_commit(struct frame *job, const Merlion__Command *command, const struct pair_peer *peer,
                          struct err_detail *e)
 {
-    int rc = origin_set(job, peer->cluster, e);
+    int rc = origin_set(job, e);
     if (rc == 0)
         rc = frame_commit(job, command, NULL, e);
     if (rc == 0) {

@@ -194,10 +194,3 @@ struct slice pair_own_addresses(struct arena *a, struct store_view *v, struct sl
     buf_close(&members.text);
     return list;
 }
-
-/* A target below format 7 refuses a moved account's ID unless the two origins differ in their top 11 bits
- * (id_account_is_free). Each side flips another bit, because the peer may have its origin already. */
-uint64_t pair_origin_choose(uint64_t own, uint64_t peer)
-{
-    return (own ^ peer) >> 53 ? own : own ^ (uint64_t)1 << (own > peer ? 63 : 62);
-}

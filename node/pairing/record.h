@@ -31,9 +31,6 @@ bool pair_record_get(struct store_view *v, const struct pair_peer *peer, struct 
 void pair_record_put(struct arena *a, Merlion__AttributesSet *set, const struct pair_record *r);
 void pair_record_remove(struct arena *a, Merlion__AttributesSet *set, const struct pair_record *r);
 
-/* ID_ORIGIN_SETTING for a cluster that has none yet, from its ID and that of its first peer. */
-uint64_t pair_origin_choose(uint64_t own, uint64_t peer);
-
 struct slice pair_secret_seal(struct arena *a, struct replication *r, const char *secret);
 bool pair_secret_open(struct replication *r, struct slice sealed, char secret_r[TOKEN_SECRET_N + 1]);
 

@@ -162,7 +162,7 @@ static int items_flush(struct account_load *l)
         return 0;
     if (!load_view(l))
         return ERR_UNAVAILABLE;
-    (void)meetings_review_add(l->view, &d->batch, d->command, false);
+    (void)meetings_review_add(&d->batch, d->command, false);
     int rc = load_commit(l, d->command, NULL);
     l->totals->items += rc || d->to.collection.id == DAV_ID_HOME ? 0 : d->command->dav_write->n_changes;
     d->command = NULL;
@@ -191,7 +191,7 @@ static int item_load(struct account_load *l, const struct content *in)
 {
     struct dav_load *d = l->dav;
     bool is_record = d->to.collection.id == DAV_ID_HOME; /* those of an existing account are newer */
-    if (is_record && (!l->is_new || store_view_format(l->view) < STORE_FORMAT_MEETINGS))
+    if (is_record && !l->is_new)
         return 0;
     if (d->existed && dav_restore_is_present(l->view, &d->to.collection, &in->item, !l->is_new))
         return 0;
@@ -227,7 +227,7 @@ static int grant_load(struct account_load *l, const struct grant *g)
 {
     struct store_account owner;
     struct store_account grantee;
-    if (!l->is_new || store_view_format(l->view) < STORE_FORMAT_DAV || account_ref_find(l->view, &g->owner, &owner) ||
+    if (!l->is_new || account_ref_find(l->view, &g->owner, &owner) ||
         account_ref_find(l->view, &g->grantee, &grantee) || stream_is_secured_since(l->view, owner.id, g->secured))
         return 0;
     if (load_is_revoked(l, owner.id, grant_digest_to("dav", grantee.address, checksum64(g->collection.name) + g->level),

@@ -127,19 +127,16 @@ static int snooze_load(struct account_load *l, const struct snooze *record)
     return load_commit(l, LOAD_COMMAND(EMAIL_SET, email_set, &op), NULL);
 }
 
-/* A cluster whose format has no JMAP still gets the mail. */
 static int load(struct account_load *l, struct stream_record record)
 {
     Merlion__MailboxOrder op = MERLION__MAILBOX_ORDER__INIT;
     struct identity identity;
     struct order order;
     struct snooze snooze;
-    if (store_format(l->target->store) < STORE_FORMAT_EMAIL)
-        return 0;
     if (stream_record_read(record, &identity_type, &identity))
         return l->is_new ? identity_load(l, &identity) : 0;
     if (stream_record_read(record, &snooze_type, &snooze))
-        return l->mailbox && store_format(l->target->store) >= STORE_FORMAT_SNOOZE ? snooze_load(l, &snooze) : 0;
+        return l->mailbox ? snooze_load(l, &snooze) : 0;
     if (!stream_record_read(record, &order_type, &order))
         return load_reject(l, record);
     op.mailbox = l->mailbox;

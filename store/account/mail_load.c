@@ -58,13 +58,6 @@ static int subscribe(struct account_load *l, char *name, bool on)
     return load_commit(l, LOAD_COMMAND(SUBSCRIBE, subscribe, &op), NULL);
 }
 
-static int use_set(struct account_load *l, uint64_t mailbox, uint8_t use)
-{
-    if (store_format(l->target->store) < STORE_FORMAT_DURABLE)
-        return 0;
-    return annotation_set(l, mailbox, &(struct stream_pair){SLICE_LITERAL("specialuse"), slice_make(&use, 1)});
-}
-
 /* All mailboxes of a new account exist before any has an ACL, which its children would inherit. */
 static int name_load(struct account_load *l, const struct stream_mailbox *m)
 {
@@ -74,7 +67,8 @@ static int name_load(struct account_load *l, const struct stream_mailbox *m)
     if (rc == 0 && m->selectable && !now.id)
         rc = mailbox_create(l, name, m->use, &now.id);
     else if (rc == 0 && m->selectable && now.use != m->use)
-        rc = use_set(l, now.id, (uint8_t)m->use);
+        rc = annotation_set(
+            l, now.id, &(struct stream_pair){SLICE_LITERAL("specialuse"), slice_make(&(uint8_t){(uint8_t)m->use}, 1)});
     if (rc)
         return rc;
     message_index_add(&l->mail->listed, (struct message_entry){.email_id = checksum64(m->name), .tag = m->selectable});

@@ -4,12 +4,12 @@
 #include "base/clock.h"
 #include "store/schedule.h"
 
-bool meetings_review_add(struct store_view *v, struct arena *a, Merlion__Command *command, bool is_import)
+bool meetings_review_add(struct arena *a, Merlion__Command *command, bool is_import)
 {
     const Merlion__DavWrite *w = command->dav_write;
     struct schedule_job job = {.kind = SCHEDULE_REVIEW, .created_s = clock_wall_ms() / 1000};
     struct buf accounts = {0}, uids = {0};
-    for (size_t i = 0; i < w->n_changes && store_view_format(v) >= STORE_FORMAT_MEETINGS; i++) {
+    for (size_t i = 0; i < w->n_changes; i++) {
         const Merlion__DavItem *item = w->changes[i]->item;
         if (!item || !item->schedule_tag[0] || item->end_s < job.created_s)
             continue;

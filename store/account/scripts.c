@@ -72,9 +72,7 @@ static void dump(struct account_dump *d)
 static int commit_if_absent(struct account_load *l, const Merlion__Command *c)
 {
     int rc = load_commit(l, c, NULL);
-    if (rc == ERR_VERSION)
-        l->deferred = err_set(&l->deferred_why, rc, "cannot restore Sieve scripts before mailctl upgrade finalize");
-    return rc == ERR_EXISTS || rc == ERR_VERSION ? 0 : rc;
+    return rc == ERR_EXISTS ? 0 : rc;
 }
 
 /* A script that a secured account lacks may be a thief's, so it does not get its name back. */

@@ -86,8 +86,6 @@ static int attributes_flush(struct account_load *l)
 {
     int rc = l->attributes ? load_commit(l, &l->attributes->command, NULL) : 0;
     attributes_free(l);
-    if (rc == ERR_VERSION)
-        err_set(l->target->e, rc, "cannot restore the user's settings before mailctl upgrade finalize");
     return rc;
 }
 

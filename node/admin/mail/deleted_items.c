@@ -236,7 +236,7 @@ static bool step_run(struct walk *w)
     } else {
         store_dav_kept_each(w->view, w->account, &w->after, entry_visit, w);
     }
-    bool has_meetings = !is_pending && meetings_review_add(w->view, &w->arena, w->command, false);
+    bool has_meetings = !is_pending && meetings_review_add(&w->arena, w->command, false);
     int rc = w->status == 0 && w->booking ? booking_filter(w) : w->status;
     if (rc == 0 && (is_pending || w->command->dav_write->n_changes))
         rc = admin_try(w->call, w->command, &outcome);

@@ -1,7 +1,7 @@
 /* Push subscriptions (RFC 8620 section 7.2): what their methods and their sender share.
  *
  * A subscription is an object whose value is JSON: its properties, with `code` in place of verificationCode, `isVerified`, and the
- * `credential` that it was made with, as [kind, version, issued_ms]. From format 5 it also has a `generation`, and is sent with VAPID. */
+ * `credential` that it was made with, as [kind, version, issued_ms]. If it has a `generation`, it is sent with VAPID. */
 #ifndef NODE_JMAP_PUSH_H
 #define NODE_JMAP_PUSH_H
 

@@ -117,7 +117,7 @@ static bool return_plan(struct attempt *a)
     put->ignores_quota = true;
     put->kept_ms = a->kept.deleted_ms;
     put->kept_version = a->kept.item.version;
-    if (meetings_review_add(s->view, &s->arena, s->command, false))
+    if (meetings_review_add(&s->arena, s->command, false))
         s->step.add = s->command->schedule->add;
     return true;
 }

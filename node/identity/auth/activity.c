@@ -11,7 +11,7 @@
 
 #include <arpa/inet.h>
 
-/* A later version is written only after a login with its protocol, which needs the data format of its release. */
+/* Each later version has one more protocol. A record ends with the last one that was used, which keeps it short. */
 enum { VERSION_1_PROTOCOLS = 4 };
 
 static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};

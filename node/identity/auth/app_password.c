@@ -130,19 +130,10 @@ bool app_password_allows_client(const struct app_password *p, struct slice clien
     return !p->networks[0] || networks_cover(slice_str(p->networks), client);
 }
 
-bool app_passwords_have_networks(const struct app_passwords *list)
-{
-    for (const struct app_password *p = list->all; p < list->all + list->n; p++)
-        if (p->networks[0])
-            return true;
-    return false;
-}
-
 void app_passwords_encode(const struct app_passwords *list, struct buf *out)
 {
-    const bool with_networks = app_passwords_have_networks(list);
     if (list->n)
-        buf_put_u8(out, with_networks ? VERSION_NETWORKS : VERSION);
+        buf_put_u8(out, VERSION_NETWORKS);
     for (const struct app_password *p = list->all; p < list->all + list->n; p++) {
         buf_append(out, p->hash.b, sizeof p->hash.b);
         buf_put_u8(out, p->protocols);
@@ -150,8 +141,7 @@ void app_passwords_encode(const struct app_passwords *list, struct buf *out)
         buf_put_u32(out, p->expires);
         buf_put_u8(out, (uint8_t)strlen(p->name));
         buf_append_str(out, p->name);
-        if (with_networks)
-            buf_put_u8(out, (uint8_t)strlen(p->networks));
+        buf_put_u8(out, (uint8_t)strlen(p->networks));
         buf_append_str(out, p->networks);
     }
 }

@@ -58,7 +58,6 @@ const struct app_password *app_passwords_find_name(const struct app_passwords *l
 const struct app_password *app_passwords_find_id(const struct app_passwords *list, uint64_t id);
 
 bool app_password_allows_client(const struct app_password *p, struct slice client);
-bool app_passwords_have_networks(const struct app_passwords *list);
 
 static inline uint64_t app_password_id(const struct app_password *p)
 {

@@ -23,16 +23,6 @@ static int scripts_open(struct backend *b, uint64_t account, struct store_view *
     return 0;
 }
 
-int backend_scripts_available(struct backend *b)
-{
-    struct store_view *v;
-    if (store_view_open(worker_of(b)->services->store, &v))
-        return ERR_UNAVAILABLE;
-    uint32_t format = store_view_format(v);
-    store_view_close(&v);
-    return format >= STORE_FORMAT_SIEVE ? 0 : ERR_VERSION;
-}
-
 int backend_scripts_list(struct backend *b, uint64_t account, void (*each)(void *arg, struct slice name, bool active),
                          void *arg)
 {

@@ -4,7 +4,6 @@
 
 #include "protocol/backend_sieve.h"
 
-int backend_scripts_available(struct backend *b);
 int backend_scripts_list(struct backend *b, uint64_t account, void (*each)(void *arg, struct slice name, bool active),
                          void *arg);
 int backend_script_get(struct backend *b, uint64_t account, struct slice name,

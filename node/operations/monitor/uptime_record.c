@@ -149,10 +149,9 @@ enum { RUN_SIZE = 7 };
 /* All zero: an empty one. */
 struct writer {
     struct slice causes[UPTIME_CAUSES_MAX];
-    struct buf runs, events, tallies; /* the runs as in version 2 */
-    uint32_t states;                  /* of the last run, as are `end` and `cause` */
+    struct buf runs, events, tallies;
+    uint32_t states; /* of the last run, as are `end` and `cause` */
     uint16_t run_n, end;
-    bool is_wide;
     uint8_t cause, cause_n, event_n, tally_n, kind_n[UPTIME_EVENT_KINDS];
 };
 
@@ -191,7 +190,6 @@ static void run_write(struct writer *w, struct uptime_run run)
     w->states = run.states;
     w->cause = cause;
     buf_put_u16(&w->runs, run.end);
-    w->is_wide = w->is_wide || run.states > UINT16_MAX;
     buf_put_u32(&w->runs, run.states);
     buf_put_u8(&w->runs, cause);
 }
@@ -212,38 +210,24 @@ static void tally_write(struct writer *w, const struct uptime_tally *t)
     if (w->tally_n == UPTIME_TALLIES_MAX)
         return;
     w->tally_n++;
-    w->is_wide = true;
     buf_put_u32(&w->tallies, t->source);
     buf_put_u8(&w->tallies, t->protocol);
     buf_put_u32(&w->tallies, t->served);
     buf_put_u32(&w->tallies, t->failed);
 }
 
-static void runs_narrow(struct slice runs, struct buf *out)
-{
-    for (struct reader in = {.in = runs}; in.in.n > 0;) {
-        buf_put_u16(out, read_u16(&in));
-        buf_put_u16(out, (uint16_t)read_u32(&in));
-        buf_put_u8(out, read_u8(&in));
-    }
-}
-
 static void writer_finish(struct writer *w, struct buf *out)
 {
     run_write(w, (struct uptime_run){.end = UPTIME_HOUR_S});
-    buf_put_u8(out, w->is_wide ? VERSION_WIDE : VERSION_FIRST);
+    buf_put_u8(out, VERSION_WIDE);
     buf_put_u8(out, w->cause_n);
     for (unsigned i = 0; i < w->cause_n; i++)
         text_write(w->causes[i], out);
     buf_put_u16(out, w->run_n);
-    if (w->is_wide)
-        buf_append_slice(out, buf_slice(&w->runs));
-    else
-        runs_narrow(buf_slice(&w->runs), out);
+    buf_append_slice(out, buf_slice(&w->runs));
     buf_put_u8(out, w->event_n);
     buf_append_slice(out, buf_slice(&w->events));
-    if (w->is_wide)
-        buf_put_u8(out, w->tally_n);
+    buf_put_u8(out, w->tally_n);
     buf_append_slice(out, buf_slice(&w->tallies));
     buf_close(&w->tallies);
     buf_close(&w->runs);

@@ -8,15 +8,15 @@
  *   event  = u16 second, u8 kind, u8 length, text
  *   series = any number of: u32 hour (since the epoch, ascending), u32 length, record
  *
- * Version 2 needs data format 6, and is written only if version 1 cannot hold the record. For its two further protocols, 0 means
+ * Version 1 is only read. For the two further protocols of version 2, 0 means
  * that they were not probed. A tally counts the requests of one process in the hour, so merging takes the greater numbers.
  *
- * From data format 7 on, the highest byte of version 2's states is an enum uptime_outbound. It is merged by itself, and has no cause.
+ * The highest byte of version 2's states is an enum uptime_outbound. It is merged by itself, and has no cause.
  *
  * A second that passes again after the clocks were set back has the flag UPTIME_REPEATED, which merging keeps. It never reads as up:
  * it is down if it was down the first time or a node has failed in it since (state 6), and otherwise unmeasured.
  *
- * An hour without trouble takes 10 bytes. States are always exact; only causes and events are dropped at their limits. */
+ * An hour without trouble takes 13 bytes. States are always exact; only causes and events are dropped at their limits. */
 #ifndef NODE_MONITOR_UPTIME_RECORD_H
 #define NODE_MONITOR_UPTIME_RECORD_H
 

@@ -147,7 +147,7 @@ static int plan(struct importing *i, struct arena *a, struct incoming *items, si
         change->check = change->optional = true;
         change->if_version = in->item.version;
     }
-    (void)meetings_review_add(v, a, command, true);
+    (void)meetings_review_add(a, command, true);
     store_view_close(&v);
     return 0;
 }

@@ -70,10 +70,9 @@ static void test_stored_list(void **state)
 {
     (void)state;
     static const uint8_t golden[] = {1, 0xaa, [33] = 5, 1, 2, 0, 0, 3, 4, 0, 0, 2, 'T', 'V'};
-    struct app_passwords list = {1, {{"TV", {{0xaa}}, 5, 0x201, 0x403, ""}}};
+    struct app_passwords list;
     struct buf stored = {0};
-    app_passwords_encode(&list, &stored);
-    assert_true(slice_eq(buf_slice(&stored), slice_make(golden, sizeof golden)));
+    buf_append(&stored, golden, sizeof golden); /* version 1, which is only read */
     for (size_t n = 2; n < sizeof golden; n++) {
         assert_false(app_passwords_decode(slice_make(golden, n), &list));
         assert_int_equal(list.n, 0);
@@ -81,6 +80,7 @@ static void test_stored_list(void **state)
     assert_true(app_passwords_decode(buf_slice(&stored), &list));
     const struct app_password *p = app_passwords_find_name(&list, SLICE_LITERAL("tv"));
     assert_ptr_equal(p, app_passwords_find_id(&list, 0xaa));
+    assert_true(p->protocols == 5 && p->created == 0x201 && !p->networks[0]);
     assert_false(app_password_expired(p, 0x402));
     assert_true(app_password_expired(p, 0x403));
     for (unsigned i = 0; i < APP_PASSWORDS_MAX; i++)

@@ -42,19 +42,8 @@ static void addresses(void **state)
     buf_close(&list);
 }
 
-static void origins_differ_in_their_top_bits(void **state)
-{
-    const uint64_t a = 0x1234000000000001, b = 0x1234000000000002, far = 0x5234000000000001;
-    (void)state;
-    assert_int_equal(pair_origin_choose(a, far), a);
-    assert_true((pair_origin_choose(a, b) ^ pair_origin_choose(b, a)) >> 53);
-    assert_true((pair_origin_choose(a, b) ^ b) >> 53);
-    assert_true((pair_origin_choose(b, a) ^ a) >> 53);
-}
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(golden_bytes), cmocka_unit_test(addresses),
-                                       cmocka_unit_test(origins_differ_in_their_top_bits)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(golden_bytes), cmocka_unit_test(addresses)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,11 +52,10 @@ static void mail_fill(void)
 {
     OK(fx_create(f, ann, "Work/Open"));
     OK(fx_create(f, ann, "Work/Open/Private"));
-    if (store_format(f->s) >= STORE_FORMAT_HIDDEN) { /* a visible account keeps the default mailboxes */
-        OK(fx_rename(f, ann, "Sent", "Outbox"));
-        OK(fx_delete(f, ann, "Archive"));
-        OK(fx_subscribe(f, ann, "Archive", false));
-    }
+
+    OK(fx_rename(f, ann, "Sent", "Outbox"));
+    OK(fx_delete(f, ann, "Archive"));
+    OK(fx_subscribe(f, ann, "Archive", false));
     OK(fx_subscribe(f, ann, "Junk", false));
     OK(fx_subscribe(f, ann, "Gone", true));
     OK(fx_append(f, fx_mailbox(f, ann, "INBOX"), 1, LOAD_BATCH_MAX + 1, 1, "work"));
@@ -145,8 +144,7 @@ static void scripts_fill(void)
 
 static void dav_fill(void)
 {
-    if (store_format(f->s) >= STORE_FORMAT_DAV)
-        fx_dav_fill(f, ann, bob);
+    fx_dav_fill(f, ann, bob);
 }
 
 static void addresses_fill(void)
@@ -282,7 +280,7 @@ static void dav_show(const struct store_mailbox *m)
         return;
     OK(store_account_get(v, ann, &a));
     OK(store_dav_account_find(v, store_dav_account_id(v, &a, id), &a));
-    buf_printf(&shown, "%s %d\n", store_view_format(v) >= STORE_FORMAT_DAV ? id : "no URLs", a.id == ann);
+    buf_printf(&shown, "%s %d\n", id, a.id == ann);
     store_dav_collection_each(v, ann, collection_show, NULL);
     store_dav_received_each(v, ann, grant_show, NULL);
 }
@@ -538,8 +536,7 @@ static void unfinished_expect(void)
     OK(store_account_get_any(v, ann, &a));
     assert_true(!account_logs_in(a.state) && account_is_loading(&a));
     store_view_close(&v);
-    if (store_format(f->s) >= STORE_FORMAT_HIDDEN)
-        hidden_expect();
+    hidden_expect();
 }
 
 static void round_trips(void)
@@ -597,7 +594,7 @@ static void pairs_of_events(void **state)
     (void)state;
     for (unsigned i = 0; i < EVENTS; i++)
         for (unsigned k = i; k <= EVENTS; k++) {
-            world_open(k == EVENTS ? STORE_FORMAT_HIDDEN - 1 : store_format_newest);
+            world_open(k == EVENTS ? store_format_newest - 1 : store_format_newest);
             account_fill();
             events[i]();
             if (k > i && k < EVENTS)

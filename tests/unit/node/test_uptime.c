@@ -70,7 +70,12 @@ static void test_golden_bytes(void **state)
     add(5, 10, UP, "");
     add(10, 20, IMAP_DOWN, "no");
     uptime_series_add_event(&series, START + 15, UPTIME_DRILL, "ok");
-    uptime_file_encode(&(struct uptime_file){7, 9, true, "1.2", series}, &bytes);
+    struct buf old = {0};
+    buf_append_slice(&old, SLICE_LITERAL(GOLDEN_SERIES));
+    uptime_record_merge(SLICE_LITERAL(GOLDEN_RECORD), (struct slice){}, &bytes); /* version 1 is only read */
+    assert_true(slice_eq(buf_slice(&bytes), slice_from(buf_slice(&series), 8)));
+    buf_clear(&bytes);
+    uptime_file_encode(&(struct uptime_file){7, 9, true, "1.2", old}, &bytes);
     assert_int_equal(buf_len(&bytes), golden.n);
     assert_memory_equal(buf_slice(&bytes).p, golden.p, golden.n);
     assert_int_equal(uptime_file_load(folder, &f), ERR_NOTFOUND);
@@ -79,8 +84,9 @@ static void test_golden_bytes(void **state)
         assert_int_equal(uptime_file_load(folder, &f), n < golden.n ? ERR_CORRUPT : 0);
     }
     assert_true(f.cluster_id == 7 && f.measured_s == 9 && f.is_gap_explained &&
-                slice_eq(buf_slice(&f.series), buf_slice(&series)));
+                slice_eq(buf_slice(&f.series), buf_slice(&old)));
     assert_string_equal(f.release, "1.2");
+    buf_close(&old);
     buf_close(&f.series);
     buf_close(&bytes);
 }

@@ -10,11 +10,6 @@ static bool exists(const struct fake_scripts *f, struct slice name)
     return name.n > 0 && slice_eq(name, buf_slice(&f->name));
 }
 
-static int available(struct backend *b)
-{
-    return scripts_of(b)->available;
-}
-
 static int list(struct backend *b, uint64_t account, void (*each)(void *arg, struct slice name, bool active), void *arg)
 {
     struct fake_scripts *f = scripts_of(b);
@@ -106,7 +101,7 @@ static void carried(struct backend_op *op)
 static void write_queue(struct backend *b, struct script_write *w)
 {
     struct fake_scripts *f = scripts_of(b);
-    ENSURE(f->available == 0 && !(w->op.client->account & BACKEND_STRANGER));
+    ENSURE(!(w->op.client->account & BACKEND_STRANGER));
     f->carrier = (struct backend_compute){
         .op = {.done = carried, .owner = f, .client = w->op.client}, .work = no_work, .arg = w};
     b->mailbox->compute(b, &f->carrier);
@@ -115,7 +110,7 @@ static void write_queue(struct backend *b, struct script_write *w)
 void fake_scripts_attach(struct fake_scripts *f, struct backend *b)
 {
     f->ops = (struct backend_sieve_ops){
-        available, list, get, room, forward_denied, mailbox_accepts, write_queue, b->sieve->redirects_max};
+        list, get, room, forward_denied, mailbox_accepts, write_queue, b->sieve->redirects_max};
     b->sieve = &f->ops;
 }
 

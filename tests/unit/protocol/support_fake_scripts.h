@@ -9,7 +9,6 @@
 /* All zero is an empty one. */
 struct fake_scripts {
     struct backend_sieve_ops ops; /* first */
-    int available;                /* what available() returns */
     int write_status;             /* if not 0, writes end with it and have no effect */
     struct buf name;              /* empty: there is no script */
     struct buf text;
