@@ -249,7 +249,7 @@ def scheduled_in_format_4(t, w):
         ann = jmap_sending.User(node, w.user(ANN))
         _, item = jmap_sending.World.held(w, ann, "client@far.example")
     w.ctl("queue", "release", item)
-    wait_for(lambda: w.sent(ann.name), 60, "the scheduled message does not leave")
+    wait_for(lambda: ann.name in w.remote.names(), 60, "the scheduled message does not leave")
     node.cluster.verify()
 
 

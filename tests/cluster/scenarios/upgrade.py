@@ -12,7 +12,6 @@ import re
 import shutil
 import subprocess
 import time
-import types
 import urllib.request
 
 from support import contents
@@ -23,7 +22,7 @@ from support.ledger import Ledger
 from support.load import Load, excused
 from support.mail import Imap
 from support.mailctl import ask
-from support.restore import backup, destroy, restore, verify
+from support.restore import backup, destroy, key_save, restore, verify
 from support.state_corruption import no_disk_is_blamed
 from support.terminal import at_terminal
 from support.upgrading import RELEASES, finalize, in_format_of, install, previous_build, unpacked
@@ -252,8 +251,10 @@ def old_nodes_look_healthy(node):
 def administer(t, node, build, name):
     """With that build's mailctl: commands that the previous release's manual shows, among them all that have changed their operation."""
     client = copy.copy(node)
-    client.cluster = types.SimpleNamespace(build=os.path.dirname(build.path))
+    client.cluster = copy.copy(node.cluster)
+    client.cluster.build = os.path.dirname(build.path)
     user, folder, export = f"ann@{name}.example", os.path.join(t.dir, name), os.path.join(t.dir, name + "-export")
+    key_save(node)
     client.ctl("domain", "add", f"{name}.example")
     client.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
     with contextlib.closing(Imap(node, user)) as imap:
@@ -262,7 +263,7 @@ def administer(t, node, build, name):
                     f"node role {node.name} voter", f"node readdress {node.name} {node.host}:{node.port['peer']}", "node jobs", "upgrade",
                     f"alias add all@{name}.example {user}", f"user quota {user} 1G", f"user show {user}", "queue list", "settings list",
                     f"user lock {user} --preview", f"backup run {folder}", f"backup list {folder}", f"backup verify {folder}",
-                    f"backup restore {folder} --user {user} --to Dry --dry-run", f"backup restore {folder} --user {user} --to Restored",
+                    "expire run --dry-run", f"backup restore {folder} --user {user} --to Restored",
                     f"user export {user} {export}", f"mail search --user {user} --subject kept", "export", "audit"):
         client.ctl(*command.split())
     filled = {row["name"]: row["messages"] for row in ask(client, "mailbox", "list", user)["mailboxes"] if row["messages"]}
