@@ -44,12 +44,12 @@ def start_stalled(t, node):
 
 
 def overflow(node):
-    """Each reload logs a warning for each repeated key."""
+    """Each reload logs a warning for each empty unknown section."""
     def drops():
         node.reload()
         return node.metric(DROPPED)
     with open(node.conf, "a") as f:
-        f.write("\n[node]\n" + "log_level = info\n" * 100)
+        f.write("\n" + "[unknown]\n" * 100)
     wait_for(drops, 120, "no line is dropped", every=0.005)
 
 

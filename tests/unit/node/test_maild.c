@@ -186,7 +186,7 @@ static const char reload_script[] =
     "wait_for started; $MAILCTL --socket admin.sock cluster init >/dev/null\n"
     "wait_for 'serving clients'; subject\n"
     "sed -i 's/one/two/' tls.conf; kill -HUP $node; wait_for reloaded; subject\n"
-    "printf '[tls]\\nkey = two.key\\n' >>tls.conf; kill -HUP $node; wait_for 'configuration warning.*already set'\n"
+    "echo '[tsl]' >>tls.conf; kill -HUP $node; wait_for 'configuration warning.*unknown section'\n"
     "sed -i 's/two/three/' tls.conf; kill -HUP $node; wait_for 'not reloaded.*three.pem'; subject\n"
     "kill $node; wait $node\n";
 
