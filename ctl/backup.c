@@ -41,7 +41,7 @@ static enum ctl_exit setting_set(const struct options *o, const char *arg, const
     return code;
 }
 
-/* A node of an earlier release has recorded the export already, and its answer lacks "saved". */
+/* A node of 0.8.0 has recorded the export already, and its answer lacks "saved". */
 static int key_confirm(const struct options *o, const json_t *export, struct err_detail *e)
 {
     struct admin_answer a = {0};
@@ -110,7 +110,7 @@ static int key_export(const struct options *o, int fd, const char *path, struct 
     int error = 0, rc = connection_ask_once(o, o->timeout_s, "storage key export", NULL, a, e);
     if (rc == 0 && a->kind != ADMIN_OK)
         rc = err_set(e, a->code, "%s", a->text);
-    else if (rc == 0 && json_is_false(json_object_get(a->data, "complete"))) /* a node of 0.7.0 does not say */
+    else if (rc == 0 && json_is_false(json_object_get(a->data, "complete")))
         rc = err_set(e, ERR_UNAVAILABLE, "this node has lost its quorum, so it may lack the newest keys");
     if (rc == 0 && (error = file_write_all(fd, json_get_slice(a->data, "text"))) == 0)
         error = fsync(fd) ? errno : file_sync_parent(path);

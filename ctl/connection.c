@@ -24,6 +24,29 @@ static int connect_failed(const char *path, int error, struct err_detail *detail
     return err_set(detail, ERR_UNAVAILABLE, "%s: %s%s", path, strerror(error), advice);
 }
 
+/* No answer names maild's release. This request is invalid, so it runs nothing, and only releases before 0.8.0 do not know its verb. */
+static int release_check(struct connection *c, struct err_detail *detail)
+{
+    static _Atomic bool has_passed;
+    struct admin_answer a = {0};
+    if (has_passed)
+        return 0;
+    (void)connection_send(c, SLICE_LITERAL("{\"verb\":\"node turn status\",\"args\":{\"release check\":true}}\n"));
+    int rc = connection_answer(c, &a, detail);
+    if (rc == ERR_UNAVAILABLE)
+        err_set(detail, rc, "maild does not answer, so the command was not sent");
+    else if (rc == 0 && a.code == ERR_NOTFOUND)
+        rc =
+            err_set(detail, ERR_PROTOCOL,
+                    "maild runs a release before 0.8.0, which is too old for this mailctl: use that release's mailctl, "
+                    "or upgrade with all nodes stopped (docs/runbooks/upgrade-and-rollback.md)");
+    admin_answer_close(&a);
+    has_passed = rc == 0;
+    if (rc)
+        connection_close(c);
+    return rc;
+}
+
 int connection_open(struct connection *c, const struct options *o, unsigned timeout_s, struct err_detail *detail)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -39,7 +62,7 @@ int connection_open(struct connection *c, const struct options *o, unsigned time
     if (c->fd < 0)
         return connect_failed(path, errno, detail);
     if (connect(c->fd, (const struct sockaddr *)(const void *)&address, sizeof(address)) == 0)
-        return 0;
+        return release_check(c, detail);
     int error = errno;
     connection_close(c);
     return connect_failed(path, error, detail);

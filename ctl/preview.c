@@ -72,7 +72,7 @@ bool preview_print(const json_t *preview)
     return preview_print_to(stdout, preview);
 }
 
-/* `cluster time` needs no quorum. Releases before 0.5.0 lack it, and 0.5.0 lacks the field. */
+/* `cluster time` needs no quorum. */
 static int cluster_wants_questions(const struct options *o, struct err_detail *e)
 {
     struct admin_answer answer = {0};

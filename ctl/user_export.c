@@ -426,7 +426,7 @@ static int account_export(struct user_export *x)
         rc = script_export(x, json_array_get(scripts, i));
     if (rc == 0)
         rc = mail_export(x);
-    if (rc == 0 && json_object_get(x->account.data, "dav"))
+    if (rc == 0)
         rc = collections_export(x, false);
     if (rc == 0 && json_get_bool(x->account.data, "held"))
         rc = held_export(x);

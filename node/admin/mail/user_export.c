@@ -11,7 +11,7 @@
  *   messages   id, uid, end, offset          {"uidvalidity","keywords":[names],"messages":[{"uid","flags","keywords":[positions],
  *                                             "received_ms","size","sha256","uidl","offset","data"}],"more"}
  *   script     id (its version), offset      {"data"}
- *   dav        id, after                     a page of calendars and contacts (export_dav.h), if `run` has "dav"
+ *   dav        id, after                     a page of calendars and contacts (export_dav.h)
  *   held       id, uid, offset               like `messages`, for the mail that a legal hold retains, if `run` has "held". A message
  *                                            also has "file" and "id"; its id and UID together ascend
  *   held-dav   id, after                     like `dav`, for the items that the hold retains

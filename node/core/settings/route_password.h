@@ -1,5 +1,5 @@
 /* Quoted passwords in queue.routes: password="two words", with \" and \\ as escapes. Quotes count only around a space or a
- * semicolon, because earlier releases take them as part of the password. Pure. */
+ * semicolon, because earlier releases took them as part of the password. Pure. */
 #ifndef NODE_SETTINGS_ROUTE_PASSWORD_H
 #define NODE_SETTINGS_ROUTE_PASSWORD_H
 

@@ -25,7 +25,8 @@ struct server {
     pthread_t thread;
     const char *answers[8]; /* one a connection; NULL: close without a word */
     unsigned connections;
-    bool talks; /* all over one connection */
+    bool talks;  /* all over one connection */
+    bool is_old; /* it is of a release before 0.8.0 */
     char request[8][500];
 };
 
@@ -38,6 +39,21 @@ static void by_cut(char *request)
         strcpy(by, "}\n");
 }
 
+/* Answers mailctl's check of the release, and reads the request after it. Returns its length. */
+static size_t request_read(const struct server *s, int fd, char *request, size_t size)
+{
+    size_t n = 0;
+    ssize_t got;
+
+    while (n + 1 < size && !memchr(request, '\n', n) && (got = read(fd, request + n, size - 1 - n)) > 0)
+        n += (size_t)got;
+    request[n] = '\0';
+    if (!strstr(request, "release check"))
+        return n;
+    dprintf(fd, "{\"ok\":false,\"code\":\"%s\",\"error\":\"no\"}\n", s->is_old ? "notfound" : "invalid");
+    return request_read(s, fd, request, size);
+}
+
 static void *serve(void *arg)
 {
     struct server *s = arg;
@@ -45,17 +61,9 @@ static void *serve(void *arg)
 
     for (unsigned i = 0; i < s->connections; i++) {
         fd = s->talks && i > 0 ? fd : accept(s->fd, NULL, NULL);
-        size_t n = 0;
-        ssize_t got;
         if (fd < 0)
             return NULL;
-        while (n + 1 < sizeof(s->request[i]) &&
-               (got = read(fd, s->request[i] + n, sizeof(s->request[i]) - 1 - n)) > 0) {
-            n += (size_t)got;
-            if (memchr(s->request[i], '\n', n))
-                break;
-        }
-        s->request[i][n] = '\0';
+        size_t n = request_read(s, fd, s->request[i], sizeof(s->request[i]));
         by_cut(s->request[i]);
         if (n > 0 && s->answers[i] && write(fd, s->answers[i], strlen(s->answers[i])) < 0)
             perror("write");
@@ -145,6 +153,21 @@ static const char status_answer[] =
     "\"term\":5,"
     "\"applied\":900,\"lag\":300,\"missing\":12,\"lost\":2,\"version\":\"0.1.0\",\"uptime_ms\":null,\"address\":\"h2:"
     "1\"}]}}\n";
+
+static void refuses_an_old_node(void **state)
+{
+    struct server s = {.connections = 1, .is_old = true};
+    struct run *r = malloc(sizeof(*r));
+
+    (void)state;
+    server_start(&s);
+    run(r, s.path, NULL, "domain add example.org");
+    server_stop(&s);
+    assert_int_equal(r->code, 1);
+    assert_non_null(strstr(r->err, "a release before 0.8.0"));
+    assert_string_equal(s.request[0], "");
+    free(r);
+}
 
 static void shows_status(void **state)
 {
@@ -612,6 +635,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(shows_status),
+        cmocka_unit_test(refuses_an_old_node),
         cmocka_unit_test(exit_codes),
         cmocka_unit_test(usage_errors),
         cmocka_unit_test(password_from_stdin),
