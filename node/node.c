@@ -131,6 +131,8 @@ static void queue_changed(void *arg, bool retry)
 static void cluster_changed(void *arg)
 {
     struct node *n = arg;
+    if (n->gate.is_closed)
+        return;
     served_changed(n->served);
     pairing_changed(n->services.pairing);
     oidc_service_changed(n->services.oidc);
@@ -173,7 +175,8 @@ static void told(void *arg, uint64_t member, struct slice bytes)
     case TELL_QUESTION:
     case TELL_HEARD:
     case TELL_ANSWER:
-        questions_told(n->questions, member, kind, rest);
+        if (kind != TELL_QUESTION || !n->gate.is_closed)
+            questions_told(n->questions, member, kind, rest);
         break;
     }
 }
@@ -256,6 +259,37 @@ static void config_share(struct node *n)
     buf_close(&text);
 }
 
+/* Starts everything that works with the replicated state, all of which needs STORE_FORMAT_LIVE. */
+static int gate_open(struct node *n, struct err_detail *e)
+{
+    const struct config *c = n->config;
+    pairing_start(n->services.pairing);
+    tiering_start(&n->services, node_cache_size(n, COLD_CACHE), c->disk_reserve);
+    uptime_start(n->uptime);
+    background_join(n->background);
+    int r = jmap_server_start(n->jmap, &n->services, c->queue_resolvers, c->queue_ca_file);
+    if (r)
+        return err_set(e, r, "cannot start the thread for JMAP push: %s", err_text(r));
+    if ((r = queue_begin(n, e)))
+        return r;
+    if (n->http)
+        http_serve(n->http, n->http_server, c->http_admin);
+    if (atomic_exchange(&n->gate.is_closed, false))
+        cluster_changed(n);
+    return 0;
+}
+
+static void gate_check(struct node *n)
+{
+    struct err_detail e = {{0}};
+    if (!n->gate.is_closed || !n->services.replication || n->stopping)
+        return;
+    node_upgrade_tick(n);
+    int r = store_format(n->services.store) >= STORE_FORMAT_LIVE ? gate_open(n, &e) : 0;
+    if (r)
+        process_end(r, e.text);
+}
+
 static int become_member(void *node, struct err_detail *e)
 {
     struct node *n = node;
@@ -275,6 +309,7 @@ static int become_member(void *node, struct err_detail *e)
         .snapshot_threshold = c->snapshot_threshold,
         .snapshot_trailing = c->snapshot_trailing,
         .voters_target = c->voters,
+        .format_min = STORE_FORMAT_LIVE,
         .no_read_lease = !c->read_lease,
         .no_lead = !c->lead,
         .no_clients = !c->clients,
@@ -300,19 +335,16 @@ static int become_member(void *node, struct err_detail *e)
         .committed = committed,
     };
     peer_addresses_load(c->data);
+    n->gate.is_closed = store_format(n->services.store) < STORE_FORMAT_LIVE;
     int r = replication_start(&rc, n->services.store, n->services.blobs, &n->services.replication, e);
     if (r)
         return r;
     replication_reserve_set(n->services.replication, suspect_crashes() > 0);
     config_share(n);
     watchdog_watch(n->watchdog, n->services.replication);
-    pairing_start(n->services.pairing);
-    tiering_start(&n->services, node_cache_size(n, COLD_CACHE), n->config->disk_reserve);
-    uptime_start(n->uptime);
-    background_join(n->background);
-    if ((r = jmap_server_start(n->jmap, &n->services, c->queue_resolvers, c->queue_ca_file)))
-        return err_set(e, r, "cannot start the thread for JMAP push: %s", err_text(r));
-    return queue_begin(n, e);
+    if (n->http)
+        http_serve(n->http, NULL, false);
+    return n->gate.is_closed ? 0 : gate_open(n, e);
 }
 
 /* ---- serving ---- */
@@ -351,6 +383,7 @@ static void node_end(struct node *n)
     http_server_stop(n->http_server);
     tiering_stop(&n->services); /* first: others may be waiting for the bucket */
     admin_close(&n->admin);
+    admin_client_close(&n->upgrader);
     background_cancel(n->background);
     jobs_stop(n->jobs);
     imports_stop(n->imports);
@@ -469,6 +502,7 @@ static void check(uv_timer_t *t)
     struct replication_now now = {0};
     if (blob_failed(n->services.blobs))
         fatal(n, ERR_IO, "message bodies can no longer be written or looked up");
+    gate_check(n);
     background_poll(n->background, ON_MAIN_LOOP, n);
     if (n->services.replication) {
         replication_now(n->services.replication, &now);
@@ -478,7 +512,7 @@ static void check(uv_timer_t *t)
         trace_disk_full(n->services.trace, now.disk_full);
         node_problems_report(n, &now);
     }
-    bool synced = n->services.replication && !now.syncing;
+    bool synced = n->services.replication && !n->gate.is_closed && !now.syncing;
     indexer_set_ready(n->indexer, synced && now.level);
     if (now.level && !n->healed)
         healed(n);
@@ -497,9 +531,10 @@ static void check(uv_timer_t *t)
         serving_close(n);
     n->health.left_reads = readiness_why_not(n->readiness, DUTY_READ);
     n->health.left_writes = readiness_why_not(n->readiness, DUTY_WRITE);
-    if (n->services.replication)
+    if (n->services.replication && !n->gate.is_closed)
         read_only_tick(n->services.read_only.control, &now, n->serving == SERVING_OPEN && n->config->clients);
     n->health.stands_aside = ways_stands_aside(n->services.ways);
+    n->health.upgrade_waits = n->gate.waits[0] ? n->gate.waits : NULL;
     health_set(&n->health, n->services.replication != NULL, &now, n->serving == SERVING_OPEN, n->draining);
     queue_duty_check(n);
     if (n->services.replication)
@@ -872,6 +907,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .probe = n->probe,
                                     .alerts = n->alerts,
                                     .readiness = n->readiness,
+                                    .gate = &n->gate,
                                     .tls = n->tls};
     n->admin_host = host;
     questions_answerer_set(n->questions, QUESTION_DRAIN, admin_drain_answer, &n->admin_host);

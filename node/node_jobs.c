@@ -171,7 +171,7 @@ void node_jobs_start(struct node *n)
         {"parser-probe", 2 * SECOND, ON_SHARED_THREAD, 0, parser_probe_job, s->parsers, .reports_itself = true},
         {"checker", c->check_interval_s * SECOND, ON_LOW_PRIORITY_THREAD, 0, checker_job, n->checker,
          .is_off = !n->checker, .starts_soon = n->check_deferred},
-        {"janitor", SECOND, ON_OWN_THREAD, 0, janitor_job, n->janitor, .patience_s = LONG_STEPS},
+        {"janitor", SECOND, ON_OWN_THREAD, NEEDS_MEMBER, janitor_job, n->janitor, .patience_s = LONG_STEPS},
         {"repack", SECOND, ON_OWN_THREAD, NEEDS_WRITABLE | NEEDS_LEVEL, repack_job, n->repacker,
           .is_off = !c->repack_interval_s, .patience_s = LONG_STEPS},
         {"disk-usage", 12 * HOUR, ON_MAIN_LOOP, NEEDS_LEVEL, disk_usage_job, .state = n->disk_usage},
@@ -225,7 +225,7 @@ void node_jobs_start(struct node *n)
         /* Search and storage */
         {"indexer", 3 * SECOND, ON_LOW_PRIORITY_THREAD, NEEDS_LEVEL, indexer_job, n->indexer, .is_off = !n->indexer,
          .patience_s = LONG_STEPS, .reports_itself = true},
-        {"converter", 2 * SECOND, ON_LOW_PRIORITY_THREAD, 0, converter_job, converter, .is_off = !converter,
+        {"converter", 2 * SECOND, ON_LOW_PRIORITY_THREAD, NEEDS_MEMBER, converter_job, converter, .is_off = !converter,
          .patience_s = LONG_STEPS},
         {"jmap-indexes", 2 * SECOND, ON_SHARED_THREAD, NEEDS_LEADER | NEEDS_WRITABLE | NEEDS_LEVEL | NEEDS_SPACE | NEEDS_MAINTENANCE,
          {email_indexes_run, .close = background_state_free}, .state = mem_zalloc(sizeof(uint64_t))},

@@ -58,6 +58,11 @@ void node_problems_report(struct node *n, const struct replication_now *now)
     struct member_problems found = {0};
     struct err_detail why;
     char certificate[250];
+    if (n->gate.is_closed) {
+        member_problems_add(&found, PROBLEM_UPGRADE_WAITING, "%s", n->gate.waits);
+        replication_problems(n->services.replication, &found);
+        return;
+    }
     const char *code = tls_problem(n->tls, clock_wall_ms() / 1000, certificate, sizeof certificate);
     if (code && n->config->clients)
         member_problems_add(&found, code, "%s", certificate);

@@ -5,6 +5,7 @@
 #include "node/admin/common/scheduled.h"
 #include "node/admin/socket/socket.h"
 #include "node/core/background/scheduler.h"
+#include "node/core/cluster/upgrade.h"
 #include "node/frontend/dav/dav.h"
 #include "node/admin/api/endpoint.h"
 #include "node/frontend/http/health.h"
@@ -38,6 +39,9 @@ struct node {
     struct crash_sync *crash_sync;
     struct admin *admin;
     struct admin_host admin_host;
+    struct upgrade_gate gate;
+    struct admin_client upgrader; /* node_upgrade.c */
+    int64_t upgrade_next_ms;
     struct background *background;
     struct admin_scheduled expiry, leavers;
     struct http_mount mounts[API_MOUNT_N + JMAP_MOUNT_N + DAV_MOUNT_N];
@@ -101,6 +105,9 @@ struct tls_config node_tls_config(const struct node *n, const struct config *c);
 
 /* node_jobs.c. Before the node becomes a member. */
 void node_jobs_start(struct node *n);
+
+/* node_upgrade.c. Called regularly while the gate is closed. */
+void node_upgrade_tick(struct node *n);
 
 /* node_problems.c */
 void node_problems_report(struct node *n, const struct replication_now *now);

@@ -46,7 +46,8 @@ struct replication_config {
     bool no_lead;       /* it leads only until it can hand over */
     bool no_clients, no_deliveries; /* only reported: member_status.limits */
     bool no_filter;                 /* likewise */
-    unsigned format_max;         /* as if this build knew no newer format; 0: all that it does. For tests of upgrades */
+    unsigned format_max; /* as if this build knew no newer format; 0: all that it does. For tests of upgrades */
+    unsigned format_min; /* older builds are refused; while an older format is active, the node avoids leading */
     uint64_t disk_reserve_bytes; /* free space below which new mail is refused and leadership given away */
     uint64_t state_max_bytes;    /* of the state, above which new mail is refused; 0: the disk alone limits it */
     uint64_t message_max_bytes;  /* this and the next one are only reported: member_status.limits */
@@ -84,8 +85,9 @@ bool replication_is_member(const char *data_dir);
 /* Makes a cluster of this node alone. Offline or before start. */
 int replication_cluster_init(const char *data_dir, const char *name, struct err_detail *e);
 /* Asks the members that the token names, and writes DIR/node. The node must not be a member, and the token be for a node of
- * that name; it holds once. Blocks for up to 20 s a member. */
-int replication_join(const char *data_dir, const char *name, const char *token, struct err_detail *e);
+ * that name; it holds once. Blocks for up to 20 s a member. ERR_VERSION: the cluster's format is below format_min. */
+int replication_join(const char *data_dir, const char *name, const char *token, unsigned format_min,
+                     struct err_detail *e);
 
 /* ---- a cluster that lost its majority for ever: on a node that does not run ---- */
 

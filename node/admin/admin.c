@@ -10,6 +10,7 @@
 #include "node/admin/steps.h"
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
+#include "node/core/cluster/upgrade.h"
 #include "node/core/runtime/address.h"
 #include "node/core/runtime/frame.h"
 #include "protocol/admin/result.h"
@@ -325,6 +326,39 @@ static void call_dispatch(struct admin_call *c)
         admin_continue(c, handler_run);
 }
 
+static bool passes_gate(const struct admin_call *c)
+{
+    static const char *const verbs[] = {"status",    "health",      "upgrade",      "upgrade finalize",
+                                        "node list", "node remove", "cluster init", "cluster join"};
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+        if (strcmp(c->request.verb->name, verbs[i]) == 0)
+            return true;
+    return !c->host->gate || !c->host->gate->is_closed || !admin_is_member(c->host);
+}
+
+/* A node that has just joined, or that only lags, is given some time to catch up. */
+static void call_begin(struct admin_call *c)
+{
+    enum { POLL_MS = 20, POLLS_MAX = 500 };
+    call_enter(c);
+    if (!passes_gate(c)) {
+        const char *waits = c->host->gate->waits;
+        if (!waits[0] && c->tries++ < POLLS_MAX)
+            admin_later(c, POLL_MS, call_begin);
+        else
+            admin_fail(c, ERR_UNAVAILABLE, "see: mailctl upgrade", "this node is not in service yet, because %s",
+                       waits[0] ? waits : "it has not caught up with the cluster");
+        return;
+    }
+    c->tries = 0;
+    if (crash_request_is_blocked())
+        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl crash list", CRASH_REFUSAL);
+    else if (c->request.preview)
+        call_dispatch(c);
+    else
+        audit_call_run(c, call_dispatch);
+}
+
 void admin_run(const struct admin_host *host, struct admin_client *client, const struct principal *actor,
                struct admin_request *request)
 {
@@ -351,14 +385,8 @@ void admin_run(const struct admin_host *host, struct admin_client *client, const
     client->call = call;
     CRASH_SCOPE;
     call_enter(call);
-    if (!call_authorize(call))
-        return;
-    if (crash_request_is_blocked())
-        admin_fail(call, ERR_UNAVAILABLE, "see: mailctl crash list", CRASH_REFUSAL);
-    else if (call->request.preview)
-        call_dispatch(call);
-    else
-        audit_call_run(call, call_dispatch);
+    if (call_authorize(call))
+        call_begin(call);
 }
 
 /* ---- what handlers go through ---- */

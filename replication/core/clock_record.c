@@ -79,8 +79,8 @@ static bool trusted_update(struct replication *r, struct store_view *v)
     return true;
 }
 
+/* If the upgrade is called off, an earlier release would leave the record to go stale, which later looks like a jump. */
 bool clock_record_update(struct replication *r, struct store_view *v)
 {
-    return atomic_load(&r->clock_known) && store_view_format(v) >= FORMAT_CLOCK_RECORD &&
-           (gaps_update(r, v) || trusted_update(r, v));
+    return atomic_load(&r->clock_known) && !core_awaits_upgrade(r) && (gaps_update(r, v) || trusted_update(r, v));
 }

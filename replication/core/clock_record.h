@@ -9,8 +9,6 @@
 struct replication;
 struct store_view;
 
-enum { FORMAT_CLOCK_RECORD = 5 }; /* before it, a jump could not be confirmed, and is therefore trusted */
-
 /* 0: none. */
 struct clock_record {
     int64_t trusted_ms;

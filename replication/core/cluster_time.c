@@ -167,8 +167,6 @@ static bool trusted_now(struct replication *r, int64_t *now_r)
         cluster_time_now(r, now_r);
     }
     clock_guard_observe(&r->clock_guard, *now_r, now, r->c.clock_jump_s * INT64_C(1000));
-    if (r->clock_guard.jump_ms && membership_known(r) && store_format(r->store) < FORMAT_CLOCK_RECORD)
-        clock_guard_set(&r->clock_guard, *now_r, now);
     *now_r = now + r->clock_guard.offset_ms;
     return true;
 }

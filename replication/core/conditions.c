@@ -54,7 +54,8 @@ void conditions_collect(struct replication *r, int64_t now, struct cluster_condi
                                                .disk = r->disk_level,
                                                .votes = core_is_voter(r, r->identity.node_id),
                                                .keeps_up = r->slow.cause == SLOW_NONE && !r->syncing,
-                                               .declines_lead = r->c.no_lead || core_is_out_of_service(r)};
+                                               .declines_lead =
+                                                   r->c.no_lead || core_awaits_upgrade(r) || core_is_out_of_service(r)};
     for (unsigned i = 0; i < r->n_peers && i < REPLICATION_MEMBERS_MAX; i++)
         c->members[c->n++] = conditions_of_peer(r->peers[i], now);
     serving_offers_apply(c, &r->offers);

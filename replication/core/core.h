@@ -154,6 +154,7 @@ struct peer {
     bool checks_us;           /* duplicate.c: it has a link to another incarnation of this node, which may be dead */
     struct rivalry confirmed; /* duplicate.c: incarnations of it that ran at the same time */
     struct link_hello hello;
+    int64_t too_old_ms; /* steady clock: when it was last refused for its release (format_min); 0: never */
     struct peer_status status;
     struct peer_health_state health;
     /* status.c, of a standby: its last answer and the time of that, and whether it is being asked for the next one. */
@@ -541,7 +542,9 @@ static inline bool core_is_leader(struct replication *r)
 {
     return r->started && raft_state(&r->raft) == RAFT_LEADER;
 }
-uint64_t core_leader(struct replication *r);              /* 0: none known */
+uint64_t core_leader(struct replication *r); /* 0: none known */
+/* Its store has a format below format_min, so the node runs none of the leader's jobs. */
+bool core_awaits_upgrade(const struct replication *r);
 bool core_is_out_of_service(const struct replication *r); /* it syncs, drains or stops */
 /* It requests no votes in the first seconds without a leader, so that a fitter node can win. */
 bool core_defers_candidacy(const struct replication *r);

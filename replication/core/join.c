@@ -126,6 +126,12 @@ void core_join_asked(struct replication *r, struct origin o, uint64_t token, str
         mem_free(j);
         return;
     }
+    if (core_awaits_upgrade(r)) {
+        j->request.status = err_set(&j->request.detail, ERR_VERSION,
+                                    "the cluster has not finished its upgrade: see mailctl upgrade on a member");
+        join_done(&j->request.task);
+        return;
+    }
     j->request = (struct member_request){.task.run = join_done,
                                          .home = &r->loop.queue,
                                          .action = MEMBER_JOIN,

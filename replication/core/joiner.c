@@ -13,10 +13,12 @@ struct joiner {
     struct link_identity id;
     struct link *link;
     uv_timer_t timer;
-    const char *data_dir, *name, *pair;
+    const char *data_dir, *name, *pair, *address;
     struct buf *config; /* not NULL: it only asks for that, with an empty name and no certificate */
     int status;         /* of the last member that was asked */
     bool answered;
+    unsigned format_min;
+    enum { FORMAT_UNKNOWN, FORMAT_PROBING, FORMAT_LIVE } format; /* of the member that is asked */
     struct err_detail *e;
 };
 
@@ -81,12 +83,36 @@ static void answered(void *arg, int status, struct slice payload)
     mem_free(text);
 }
 
+static void dial(struct joiner *j);
+
+/* The hello of an earlier release does not state its active format. But a member rejects a build that lacks that format, so the
+ * next hello claims to be too old: if it is accepted, the cluster is. */
+static void format_probe(struct joiner *j, const struct link_hello *hello)
+{
+    if (j->format == FORMAT_PROBING) {
+        j->answered = true;
+        j->status = err_set(j->e, ERR_VERSION,
+                            "the cluster runs %s with a data format before that of 0.8.0, which " MERLION_VERSION
+                            " cannot join: upgrade and finalize the cluster first, or install its version on this node",
+                            hello->version);
+        over(j);
+        return;
+    }
+    j->format = FORMAT_PROBING;
+    j->id.format_max = j->format_min - 1;
+    link_close(&j->link);
+    dial(j);
+}
+
 static void up(void *arg, struct link *l, const struct link_hello *hello)
 {
     struct joiner *j = arg;
     struct pin pin = {0};
     struct buf b = {0};
-    (void)hello;
+    if (hello->format_max <= j->format_min && j->format != FORMAT_LIVE) {
+        format_probe(j, hello);
+        return;
+    }
     int rc = j->config ? 0 : identity_pair_pin(j->pair, &pin);
     buf_put_bytes(&b, slice_str(j->name));
     buf_append(&b, &pin, sizeof pin);
@@ -103,9 +129,12 @@ static void failed(void *arg, struct link *l, int status, const char *why)
     struct joiner *j = arg;
     char text[256];
     (void)l;
-    if (status == ERR_PROTOCOL || status == ERR_DENIED)
+    if (status == ERR_VERSION && j->format == FORMAT_PROBING) { /* the link dials again */
+        j->format = FORMAT_LIVE;
+        j->id.format_max = store_format_newest;
+    } else if (status == ERR_PROTOCOL || status == ERR_DENIED) {
         fail(j, ERR_DENIED, JOIN_TOKEN_UNKNOWN);
-    else {
+    } else {
         snprintf(text, sizeof text, "no cluster member is reachable: %s", why);
         fail(j, status, text);
     }
@@ -118,9 +147,15 @@ static void late(uv_timer_t *t)
         fail(j, ERR_TIMEOUT, "no cluster member is reachable");
 }
 
-static int member_ask(struct joiner *j, const char *address)
+static void dial(struct joiner *j)
 {
     static const struct link_events events = {.up = up};
+    j->link = link_dial(&j->loop.uv, &j->id, LINK_CONTROL, 0, j->address, DEAD_MS, &events, j);
+    link_set_failed(j->link, failed, j);
+}
+
+static int member_ask(struct joiner *j, const char *address)
+{
     int rc = loop_init(&j->loop, "join");
     if (rc != 0)
         return rc;
@@ -128,8 +163,10 @@ static int member_ask(struct joiner *j, const char *address)
     uv_timer_init(&j->loop.uv, &j->timer);
     j->timer.data = j;
     uv_timer_start(&j->timer, late, MEMBER_MS, 0);
-    j->link = link_dial(&j->loop.uv, &j->id, LINK_CONTROL, 0, address, DEAD_MS, &events, j);
-    link_set_failed(j->link, failed, j);
+    j->address = address;
+    j->format = FORMAT_UNKNOWN;
+    j->id.format_max = store_format_newest;
+    dial(j);
     loop_run(&j->loop);
     loop_close(&j->loop);
     return j->status;
@@ -189,7 +226,7 @@ static int configs_ask(struct joiner *j, const struct identity_token *t, struct 
     buf_append_slice(out, best);
     if (best.n)
         rc = 0;
-    else if (any_answered)
+    else if (any_answered && rc != ERR_VERSION)
         rc = err_set(j->e, ERR_UNAVAILABLE, "no member shares its configuration: those that answer serve no clients");
     for (unsigned i = 0; i < n; i++)
         buf_close(&texts[i]);
@@ -199,7 +236,7 @@ static int configs_ask(struct joiner *j, const struct identity_token *t, struct 
 
 int replication_config_fetch(const char *token, struct buf *out, struct err_detail *e)
 {
-    struct joiner j = {.name = "", .e = e};
+    struct joiner j = {.name = "", .format_min = STORE_FORMAT_LIVE, .e = e};
     struct identity_token t;
     int rc = identity_token_read(token, &t, e);
     if (rc == 0)
@@ -211,9 +248,10 @@ int replication_config_fetch(const char *token, struct buf *out, struct err_deta
     return rc;
 }
 
-int replication_join(const char *data_dir, const char *name, const char *token, struct err_detail *e)
+int replication_join(const char *data_dir, const char *name, const char *token, unsigned format_min,
+                     struct err_detail *e)
 {
-    struct joiner j = {.data_dir = data_dir, .name = name, .e = e};
+    struct joiner j = {.data_dir = data_dir, .name = name, .format_min = format_min, .e = e};
     struct identity_token t;
     char *pair = NULL;
     if (replication_is_member(data_dir))

@@ -434,8 +434,11 @@ static bool decide_records(struct survey *s)
         const char *name = r->identity.name[0] ? r->identity.name : r->c.name ? r->c.name : "node";
         struct pin pin;
         identity_pin(&r->identity, &pin);
-        record_set(r, r->identity.node_id, name, r->advertise, r->identity.instance, r->identity.format_max,
-                   MERLION_VERSION, &pin);
+        /* The first record sets the format. One that was restored from an old backup must be finalized instead. */
+        const bool is_restored = store_setting_get(s->v, SLICE_LITERAL("member.last"), &(struct slice){0}) == 0;
+        const uint32_t format =
+            is_restored && core_awaits_upgrade(r) ? store_view_format(s->v) : r->identity.format_max;
+        record_set(r, r->identity.node_id, name, r->advertise, r->identity.instance, format, MERLION_VERSION, &pin);
         return true;
     }
     if (own_record_note(s))

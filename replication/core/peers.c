@@ -359,6 +359,8 @@ int core_hello_ok(void *arg, const struct link_hello *hello)
     store_position(r->store, &p);
     if (hello->format_max < p.format)
         return ERR_VERSION; /* it could not apply what is in the log */
+    if (hello->format_max < r->c.format_min)
+        return ERR_PROTOCOL; /* after ERR_VERSION, it would take itself for rejected by its cluster, and leave service */
     if (hello->joins)
         return hello->class == LINK_CONTROL ? 0 : ERR_DENIED;
     if (!trust_has(r->identity.trust, hello->node_id))
@@ -376,6 +378,11 @@ int core_hello_ok(void *arg, const struct link_hello *hello)
 static int accepted_hello_ok(void *arg, const struct link_hello *hello)
 {
     int rc = core_hello_ok(arg, hello);
+    struct peer *p = rc == ERR_PROTOCOL ? core_peer(arg, hello->node_id) : NULL;
+    if (p && !p->up) {
+        p->hello = *hello;
+        p->too_old_ms = clock_steady_ms();
+    }
     return rc ? rc : duplicate_hello_ok(arg, hello);
 }
 

@@ -43,6 +43,11 @@ uint64_t core_leader(struct replication *r)
     return id;
 }
 
+bool core_awaits_upgrade(const struct replication *r)
+{
+    return r->c.format_min && store_format(r->store) < r->c.format_min;
+}
+
 bool core_is_out_of_service(const struct replication *r)
 {
     return r->syncing || atomic_load(&r->draining) || r->life != CORE_RUNNING;

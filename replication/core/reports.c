@@ -62,7 +62,7 @@ static void probe_send(struct replication *r, struct peer *p, struct link *l, in
 static void report_send(struct replication *r, const struct peer *p, struct link *l)
 {
     struct report own = {.syncing = r->syncing,
-                         .no_lead = r->c.no_lead,
+                         .no_lead = r->c.no_lead || core_awaits_upgrade(r),
                          .leads = core_is_leader(r),
                          .zone_away = r->zone_rule.away,
                          .zone_index = r->zone_rule.index};

@@ -79,7 +79,7 @@ static const char *state_text(struct replication *r)
         return "catching-up";
     if ((r->slow.unfit && r->slow.cause != SLOW_RESERVE) || r->slow.stalled_ms >= DISK_STALLED_MS)
         return "slow";
-    return status_is_listening(r) || r->c.no_clients ? "ok" : "starting";
+    return status_is_listening(r) || (r->c.no_clients && !core_awaits_upgrade(r)) ? "ok" : "starting";
 }
 
 /* Some may have been found, or not be referred to any more, since they were counted. */
@@ -542,6 +542,14 @@ static void self_fill(struct replication *r, struct member_status *m)
     problems_write(r, &m->problems);
 }
 
+static const char *silent_state(const struct peer *p, int64_t now)
+{
+    enum { REDIAL_MS = 3000 };
+    if (!p->in_config)
+        return "invited";
+    return p->up ? "no-answer" : p->too_old_ms && now - p->too_old_ms < REDIAL_MS ? "too-old" : "unreachable";
+}
+
 static void peer_fill(struct peer *p, struct member_status *m, int64_t now)
 {
     struct lag lag = peer_is_replica(p) ? lag_of_peer(p->r, p, now) : (struct lag){0};
@@ -557,7 +565,7 @@ static void peer_fill(struct peer *p, struct member_status *m, int64_t now)
     text_copy(m->address, sizeof m->address, slice_str(p->address));
     text_copy(m->zone, sizeof m->zone, slice_str(p->status.zone));
     text_copy(m->version, sizeof m->version, slice_str(p->hello.version));
-    text_copy(m->state, sizeof m->state, slice_str(!p->in_config ? "invited" : p->up ? "no-answer" : "unreachable"));
+    text_copy(m->state, sizeof m->state, slice_str(silent_state(p, now)));
     slow_reported_problems(p, now, &m->problems);
 }
 

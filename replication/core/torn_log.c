@@ -118,12 +118,9 @@ static bool quorum_needs_own_zone(struct replication *r)
 
 static void mark_mode_update(struct replication *r)
 {
-    struct store_position p;
     bool wanted = r->zone_rule.wanted && core_is_voter(r, r->identity.node_id) && quorum_needs_own_zone(r);
-    if (wanted == r->mark.synchronous)
-        return;
-    store_position(r->store, &p);
-    if (wanted && p.format < STORE_FORMAT_SYNCHRONOUS_MARK)
+    /* Until the upgrade, a release before 0.6.0 may be put back, which would acknowledge entries while a seal is on disk. */
+    if (wanted == r->mark.synchronous || (wanted && core_awaits_upgrade(r)))
         return;
     raft_guard_synchronous_set(&r->guard, wanted);
     log_event(LOG_INFO, "watermark mode changed", LOG_S("mode", wanted ? "synchronous" : "periodic"));

@@ -19,7 +19,7 @@
 #define INDEX_SETTING "member.zone_index"
 #define LAYOUT_SETTING "member.two_zones"
 
-enum { LAG_AWAY_MS = 5000, FORMAT_INDEX_RECORD = 5 };
+enum { LAG_AWAY_MS = 5000 };
 
 bool zone_rule_is_enforced(const struct replication *r)
 {
@@ -228,7 +228,7 @@ void zone_rule_recall(struct replication *r, struct store_view *v, struct peer *
     char name[64];
     struct slice zone;
     snprintf(name, sizeof name, MEMBER_ZONE_SETTING, (unsigned long long)p->id);
-    if (store_view_format(v) < STORE_FORMAT_ZONES || (core_is_leader(r) && p->status.known))
+    if (core_is_leader(r) && p->status.known)
         return;
     if (store_setting_get(v, slice_str(name), &zone) != 0)
         zone = (struct slice){NULL, 0};
@@ -253,11 +253,11 @@ static bool degraded_record(struct replication *r, int64_t now)
 }
 
 /* Nodes that restart during the outage could not tell otherwise what the second zone has. */
-static bool index_record(struct replication *r, struct store_view *v)
+static bool index_record(struct replication *r)
 {
     struct zone_rule *z = &r->zone_rule;
     char text[24];
-    if (!z->away || z->index_recorded || store_view_format(v) < FORMAT_INDEX_RECORD)
+    if (!z->away || z->index_recorded)
         return false;
     z->index_recorded = true;
     snprintf(text, sizeof text, "%llu", (unsigned long long)z->index);
@@ -276,8 +276,6 @@ static bool layout_record(struct replication *r, struct store_view *v)
 
 bool zone_rule_records(struct replication *r, struct store_view *v, int64_t now)
 {
-    if (store_view_format(v) < STORE_FORMAT_ZONES)
-        return false;
     if (zone_record(r, v, r->identity.node_id, r->zone))
         return true;
     for (unsigned i = 0; i < r->n_peers; i++) {
@@ -285,5 +283,5 @@ bool zone_rule_records(struct replication *r, struct store_view *v, int64_t now)
         if (p->is_member && membership_status_is_fresh(p, now) && zone_record(r, v, p->id, p->status.zone))
             return true;
     }
-    return layout_record(r, v) || degraded_record(r, now) || lag_record(r, now) || index_record(r, v);
+    return layout_record(r, v) || degraded_record(r, now) || lag_record(r, now) || index_record(r);
 }

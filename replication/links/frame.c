@@ -111,6 +111,10 @@ const char *link_refusal_text(int status)
         return "the node is fenced: it was given up as lost when the cluster was recovered without it (maild recover)";
     case ERR_VERSION:
         return "the node's version is too old for the cluster's format: install the cluster's version";
+    case ERR_PROTOCOL:
+        return "a release before 0.8.0 cannot run beside " MERLION_VERSION
+               ": upgrade all nodes while all are stopped, or "
+               "reinstall the old package";
     case ERR_EXISTS:
         return "this member is already connected from another process: one of the two runs on a copy of the data "
                "directory";

@@ -21,6 +21,8 @@ static void change_log(struct link *l, int status, const char *why)
 {
     bool for_operator = status == ERR_DENIED || status == ERR_CONFLICT || status == ERR_STALE ||
                         status == ERR_VERSION || status == ERR_PROTOCOL || status == ERR_EXISTS;
+    if (status == ERR_VERSION && l->id->cluster_id == 0) /* a joining node provokes this (core/joiner.c) */
+        return;
     if (status == l->logged || (status != 0 && l->logged < 0 && !for_operator))
         return;
     l->logged = status;

@@ -22,7 +22,6 @@
 #include <stdint.h>
 
 enum { MARK_SLOT = 4096, MARK_BYTES = 40, MARK_SEALED_BYTES = 48 };
-enum { STORE_FORMAT_SYNCHRONOUS_MARK = 5 }; /* an earlier release would acknowledge entries while a seal is on disk */
 
 struct mark {
     int fd;

@@ -118,6 +118,10 @@ void script_main(void *arg)
         keys_check();
         settle();
     }
+    if (plan.upgrade && check_format() < STORE_FORMAT_LIVE) {
+        upgrade_check();
+        settle();
+    }
     if (plan.compact)
         garbage_check();
     last_look();

@@ -37,6 +37,7 @@ struct sim_node {
     int64_t full_us;                           /* until then it may fail to start: its disk is full */
     int64_t down_until_us;
     uint32_t format_max; /* of an older build; 0: this one's */
+    uint32_t format_min; /* replication_config */
     uint64_t id, boot;   /* of its last start */
     uint64_t repacked;   /* an index that the last repacking has made durable */
 };
@@ -196,6 +197,9 @@ void fault_depose(void);
 
 /* ---- script_round_trips.c ---- */
 void round_trips_check(void); /* while no fault is under way */
+
+/* ---- script_upgrade.c ---- */
+void upgrade_check(void); /* when all is settled, with a format below STORE_FORMAT_LIVE */
 
 /* ---- script_poison.c ---- */
 void fault_poison(void);

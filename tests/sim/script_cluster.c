@@ -95,7 +95,7 @@ static int join_run(struct sim_node *n, void *arg)
 {
     struct join *j = arg;
     struct err_detail e = {""};
-    int rc = replication_join(sim_disk_dir(n->host), n->name, j->token, &e);
+    int rc = replication_join(sim_disk_dir(n->host), n->name, j->token, 0, &e);
     sim_trace("host %u joins as %s: %s %s", sim_host_index(n->host), n->name, err_name(rc), e.text);
     return rc;
 }

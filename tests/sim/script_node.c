@@ -167,6 +167,7 @@ static int parts_open(struct sim_node *n, struct store **s_r, struct blob_log **
                                     .zone = node_zone(n),
                                     .no_read_lease = !plan.read_lease,
                                     .format_max = n->format_max,
+                                    .format_min = n->format_min,
                                     .disk_reserve_bytes = RESERVE_BYTES,
                                     .scrub_bytes_per_s = SCRUB_BYTES_PER_S,
                                     .scrub_interval_s = plan.scrub_s,

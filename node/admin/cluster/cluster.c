@@ -120,7 +120,7 @@ static void join_work(uv_work_t *w)
 {
     struct join_flow *f = container_of(w, struct join_flow, work);
     const struct config *config = f->call->host->config;
-    f->status = replication_join(config->data, config->name, f->token, &f->e);
+    f->status = replication_join(config->data, config->name, f->token, STORE_FORMAT_LIVE, &f->e);
 }
 
 static void join_done(uv_work_t *w, int canceled)

@@ -26,7 +26,7 @@ static void shown(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, status.task);
     const struct replication_status *s = &c->status;
-    char text[512];
+    char text[700], waits[sizeof c->host->gate->waits];
     json_t *members = json_array();
     for (unsigned i = 0; i < s->n; i++) {
         const struct member_status *m = &s->members[i];
@@ -36,9 +36,15 @@ static void shown(struct task *t)
                                             m->version, "knows", m->format ? json_integer(m->format) : json_null()));
     }
     upgrade_tell(s, text, sizeof text);
-    if (!text[0])
+    upgrade_waits_tell(s, !c->may_be_outdated, waits, sizeof waits);
+    if (waits[0])
+        snprintf(text, sizeof text, "This node serves no clients, because %s.", waits);
+    else if (s->format < STORE_FORMAT_LIVE)
+        snprintf(text, sizeof text,
+                 "This node serves no clients until it has caught up, or the cluster has finalized by itself.");
+    else if (!text[0])
         snprintf(text, sizeof text, "No node supports a newer format: there is nothing to finalize.");
-    admin_ok(c, json_pack("{s:I, s:I, s:o, s:o}", "format", (json_int_t)s->format, "newest",
+    admin_ok(c, json_pack("{s:I, s:s, s:I, s:o, s:o}", "format", (json_int_t)s->format, "waiting", waits, "newest",
                           (json_int_t)upgrade_look(s).newest, "members", members, "notes", notes_of(text)));
 }
 
@@ -190,11 +196,16 @@ ADMIN_OPERATION(upgrade, 60, show,
     .name = "upgrade",
     .barrier = BARRIER_IF_POSSIBLE,
     .looks = true,
-    .summary = "Show the progress of a rolling upgrade",
+    .summary = "Show the progress of an upgrade",
     .about = "Shows each node's version, and whether a newer data format is pending.\n\n"
-             "To upgrade, install the new package on all nodes, and run `mailctl cluster restart`. Versions can "
+             "To upgrade from 0.8.0, with its format finalized, install the new package on all nodes, and run "
+             "`mailctl cluster restart`. Versions can "
              "stay mixed for as long as you like, and each node can be rolled back to its earlier version. Data that "
              "only the newer version can read is not written until `mailctl upgrade finalize`.\n\n"
+             "To upgrade from an older format, make a backup, stop all nodes, install the package and start them. The "
+             "cluster finalizes by itself once all members run the new version, and the leader logs whom that affects. "
+             "Until then the upgraded nodes serve no clients, and this command names the members that they wait for. "
+             "Remove a member that is lost for good with `mailctl node remove`.\n\n"
              "  FORMAT  the data format that the cluster writes now\n"
              "  KNOWS   the newest format that the node's version can read",
     .manual = "runbooks/upgrade-and-rollback.md",
@@ -205,7 +216,7 @@ ADMIN_OPERATION(upgrade, 60, show,
                 {"state", "STATE", ADMIN_TEXT},
                 {"version", "VERSION", ADMIN_TEXT},
                 {"knows", "KNOWS", ADMIN_NUMBER}},
-    .route = {"GET", "/cluster/upgrade", "{format:int, newest:int, members:[{name, state, version, knows:int|null}]}"},
+    .route = {"GET", "/cluster/upgrade", "{format:int, waiting, newest:int, members:[{name, state, version, knows:int|null}]}"},
     .access = {.roles = AUDITOR})
 
 /* A node that lags must not take an active format for one that is still to come. */
@@ -224,6 +235,7 @@ ADMIN_OPERATION(upgrade_finalize, 70, finalize,
     .examples = "mailctl upgrade finalize --preview\nmailctl upgrade finalize\nmailctl upgrade finalize --yes\n",
     .head = {{"format", "FORMAT", ADMIN_NUMBER}},
     .destroys = NOTHING,
+    .zones = ZONE_NEED_ONE,
     .preview = PREVIEW(upgrade_finalize),
     .confirm = "Finalize the upgrade? No node can be rolled back to an earlier version afterwards.",
     .route = {"POST", "/cluster/upgrade/finalize", "{format:int}"},

@@ -12,12 +12,10 @@ int64_t emailid_numeric_until_propose(struct store *s)
     return (p.time_ms > now_ms ? p.time_ms : now_ms) + LEAD_MS;
 }
 
-int64_t emailid_numeric_until(struct store_view *v, uint32_t format)
+int64_t emailid_numeric_until(struct store_view *v)
 {
     struct slice value;
     uint64_t until_ms;
-    if (format < STORE_FORMAT_DURABLE) /* nodes of earlier releases may serve the same messages */
-        return INT64_MAX;
     if (store_setting_get(v, SLICE_LITERAL(EMAILID_NUMERIC_UNTIL), &value) || slice_u64(value, INT64_MAX, &until_ms))
         return INT64_MIN;
     return (int64_t)until_ms;

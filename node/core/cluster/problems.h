@@ -14,6 +14,7 @@
 #define PROBLEM_LOG_DROPPING "log-dropping"
 #define PROBLEM_NO_NODE_SERVES "no-node-serves"
 #define PROBLEM_ALERT_CHANNEL "alert-channel-failing"
+#define PROBLEM_UPGRADE_WAITING "upgrade-waiting"
 #define PROBLEM_WORKER_HUNG "worker-hung"
 #define PROBLEM_JOB_FAILING "job-failing"
 #define PROBLEM_JOB_OVERDUE "job-overdue"

@@ -1,5 +1,7 @@
 #include "node/core/cluster/upgrade.h"
 
+#include "store/store.h"
+
 #include <stdio.h>
 
 /* Invited ones that have not come are asked when they do. */
@@ -25,10 +27,42 @@ struct upgrade upgrade_look(const struct replication_status *s)
     return u;
 }
 
+void upgrade_waits_tell(const struct replication_status *s, bool is_current, char *out, size_t n)
+{
+    struct buf names = {};
+    bool too_old = false, silent = false;
+    for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
+        const bool is_too_old = strcmp(m->state, "too-old") == 0, runs = m->reachable || is_too_old;
+        /* Without a barrier, a member of 0.8.0 may have finalized while this node was down. */
+        const bool is_awaited = m->reachable ? is_current && m->format < store_format_newest : is_current || !s->leader;
+        if (s->format >= STORE_FORMAT_LIVE || !counts(m) || !is_awaited)
+            continue;
+        buf_printf(&names, "%s%s (%s%s)", buf_len(&names) ? ", " : "", m->name, runs ? "runs " : "unreachable",
+                   runs ? m->version : "");
+        too_old |= is_too_old;
+        silent |= !runs;
+    }
+    const char *advice =
+        too_old ? "a release before 0.8.0 cannot run beside this one. Stop all nodes, install " MERLION_VERSION
+                  " on each and start them, or reinstall the old package on this node"
+        : !silent ? "run mailctl upgrade finalize on a node that runs 0.8.0, or install " MERLION_VERSION
+                    " on all nodes"
+        : s->leader ? "start each with " MERLION_VERSION ". If one is lost for good, run mailctl node remove NAME"
+                    : "start each with " MERLION_VERSION
+                      ". If a majority is lost for good, see QUORUM LOSS in maild(8)";
+    out[0] = 0;
+    if (buf_len(&names))
+        snprintf(out, n, "the upgrade from data format %u waits for %.*s: %s", s->format, (int)buf_len(&names),
+                 (const char *)buf_slice(&names).p, advice);
+    buf_close(&names);
+}
+
 void upgrade_tell(const struct replication_status *s, char *out, size_t n)
 {
     struct upgrade u = upgrade_look(s);
     out[0] = 0;
+    if (s->format < STORE_FORMAT_LIVE)
+        return;
     if (u.last->format > s->format)
         snprintf(out, n,
                  "All nodes support format %u. When you are satisfied with the new version, run mailctl upgrade "

@@ -2,6 +2,7 @@
 #include "node/core/runtime/systemd_notify.h"
 
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/worker.h"
 
 #include <stdlib.h>
@@ -14,6 +15,7 @@ struct notification {
 };
 
 static struct worker_thread sender;
+static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 static void sender_start(void)
 {
@@ -27,12 +29,28 @@ static void notification_send(struct task *t)
     atomic_store(&n->waiting, false);
 }
 
+static void status_send(struct task *t)
+{
+    struct notification *n = container_of(t, struct notification, task);
+    sd_notifyf(0, "STATUS=%s", n->text);
+    mem_free(n);
+}
+
+void systemd_status(const char *text)
+{
+    if (!getenv("NOTIFY_SOCKET"))
+        return;
+    struct notification *n = mem_alloc(sizeof *n + strlen(text) + 1);
+    *n = (struct notification){.task.run = status_send, .text = memcpy(n + 1, text, strlen(text) + 1)};
+    pthread_once(&once, sender_start);
+    worker_thread_post(&sender, &n->task);
+}
+
 void systemd_notify(enum systemd_state state)
 {
     static struct notification notifications[SYSTEMD_STATES] = {[SYSTEMD_READY] = {.text = "READY=1"},
                                                                 [SYSTEMD_WATCHDOG] = {.text = "WATCHDOG=1"},
                                                                 [SYSTEMD_STOPPING] = {.text = "STOPPING=1"}};
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct notification *n = &notifications[state];
     if (!getenv("NOTIFY_SOCKET") || atomic_exchange(&n->waiting, true))
         return;

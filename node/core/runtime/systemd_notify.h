@@ -6,5 +6,7 @@ enum systemd_state { SYSTEMD_READY, SYSTEMD_WATCHDOG, SYSTEMD_STOPPING, SYSTEMD_
 
 /* Never blocks. Equal notifications that are waiting become one, and the process may exit before they are sent. */
 void systemd_notify(enum systemd_state state);
+/* Sets the text that `systemctl status` shows. Never blocks. */
+void systemd_status(const char *text);
 
 #endif

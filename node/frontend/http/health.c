@@ -129,6 +129,7 @@ void health_set(struct health *h, bool member, const struct replication_now *now
                         : now->healing        ? "healing: rebuilding the corrupt metadata store"
                         : now->syncing        ? "syncing metadata from a peer"
                         : now->refused        ? "rejected by the cluster: see this node's log for the reason"
+                        : h->upgrade_waits    ? h->upgrade_waits
                         : h->all_workers_hung ? "no worker thread answers"
                         : slow                ? slow
                         : now->stuck          ? "disk full: cannot apply changes from other nodes"

@@ -18,6 +18,7 @@ struct health {
     bool draining, clients;
     bool could_write, could_read;         /* if it were not for the next two, which the node sets before health_set: */
     const char *left_writes, *left_reads; /* why it leaves these to other nodes (readiness_why_not) */
+    const char *upgrade_waits;            /* upgrade_gate.waits; may be NULL */
     bool stands_aside;                    /* ways_stands_aside */
     struct proxy_watch *proxy_watch;
     int64_t member_ms; /* steady: since when the node is a member; 0: it is none */

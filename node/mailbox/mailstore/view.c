@@ -324,7 +324,7 @@ struct backend_view *backend_view_open(struct backend *b, uint64_t account)
         log_event(LOG_ERROR, "the store cannot be read", LOG_E("code", r));
     ENSURE(r == 0);
     v->viewer = account;
-    v->numeric_until_ms = emailid_numeric_until(v->store, position.format);
+    v->numeric_until_ms = emailid_numeric_until(v->store);
     store_view_as(v->store, account);
     return &v->view;
 }

@@ -35,7 +35,7 @@ int join_command(const struct config *c)
         return JOIN_USAGE;
     if (folder_is_new(c->data) ? 0 : folder_take(c->data)) /* one that runs is told by mailctl cluster join */
         return JOIN_FAILED;
-    int rc = replication_join(c->data, c->name, token, &e);
+    int rc = replication_join(c->data, c->name, token, STORE_FORMAT_LIVE, &e);
     mem_wipe(token, sizeof token);
     if (rc)
         return fail(&e);

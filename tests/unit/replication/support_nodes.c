@@ -250,7 +250,7 @@ void cluster_join(struct test_cluster *c, int i, int by)
     struct err_detail e = {""};
     cluster_invite(c, i, by, token, sizeof token);
     snprintf(name, sizeof name, "n%d", i);
-    if (replication_join(node_dir(c, i), name, token, &e) != 0)
+    if (replication_join(node_dir(c, i), name, token, 0, &e) != 0)
         fail_msg("join: %s", e.text);
     assert_true(cluster_start(c, i));
 }

@@ -116,7 +116,7 @@ static void record_of_a_deposed_leader_does_not_come_back(void **state)
     struct err_detail e = {""};
     three_make(LEADS_ALONE_MS);
     cluster_invite(&c, 3, 0, token, sizeof token);
-    assert_int_equal(replication_join(node_dir(&c, 3), "n3", token, &e), 0);
+    assert_int_equal(replication_join(node_dir(&c, 3), "n3", token, 0, &e), 0);
     others_kill();
     long long entries = field(node_ask(&c, 0, "now"), "entries");
     assert_true(cluster_start(&c, 3));

@@ -191,7 +191,7 @@ static void ids_are_not_used_again(void **state)
 static int join_as(int i, const char *name, const char *token, struct err_detail *e)
 {
     *e = (struct err_detail){""};
-    return replication_join(node_dir(&c, i), name, token, e);
+    return replication_join(node_dir(&c, i), name, token, 0, e);
 }
 
 /* A token is for one node, once, and a wrong one learns nothing: whatever is wrong with it, the answer is the same. */
