@@ -2,7 +2,7 @@
 install(TARGETS maild DESTINATION /usr/sbin)
 install(TARGETS mailctl DESTINATION /usr/bin)
 install(PROGRAMS merlion-setup merlion-maintain DESTINATION /usr/sbin)
-install(PROGRAMS attachment-text balancer clamav-limits clamav-test-signature DESTINATION /usr/lib/merlion)
+install(PROGRAMS attachment-text backup-override balancer clamav-limits clamav-test-signature DESTINATION /usr/lib/merlion)
 install(FILES setup-balancer setup-filters setup-restore DESTINATION /usr/lib/merlion)
 install(FILES maild.service merlion-backup.service merlion-backup.timer merlion-balancer.service merlion-clamav-milter.service
         merlion-maintain-restart.service merlion-maintain-resume.service DESTINATION /usr/lib/systemd/system)

@@ -274,7 +274,7 @@ def accounts(s):
     s.ctl("domain remove example.org --yes", 5, "has users")
     s.ctl("domain check example.org", 4, "DNS does not answer")
     for line in ("user show nobody@example.org", "alias remove nobody@example.org --yes", "domain remove example.net --yes",
-                 "mailbox list nobody@example.org", f"mailbox status {ANN} Nowhere", "queue show 999", "member remove n9 --yes",
+                 "mailbox list nobody@example.org", f"mailbox status {ANN} Nowhere", "queue show 999", "node remove n9 --yes",
                  "settings get no.such.setting"):
         s.ctl(line, 3)
     s.ctl("settings set queue.lifetime soon", 2)
@@ -327,13 +327,8 @@ def storage(s):
             s.ctl(line)
         s.ctl("storage key confirm KEY", KEY=(s.ctl("storage key export") or {}).get("key", ""))
         s.ctl("settings set backup.every_hours 0")
-        s.ctl("storage backup set --endpoint URL --region here --bucket mail --access-key key", text="secret\n", URL=url)
-        for line in ("run", "list", "verify", f"restore --user {ANN}", "status", "resume --yes", "remove --yes"):
-            s.ctl("storage backup " + line)
-            if line == "run":
-                s.ctl("backup status")
         s.ctl("backup set --endpoint URL --region here --bucket mail --access-key key --every 0 --drill-every 0", text="secret\n", URL=url)
-        for line in ("run --drill", "list", "verify", f"restore --user {ANN}", "resume --yes", "remove --yes"):
+        for line in ("run --drill", "status", "bucket", "list", "verify", f"restore --user {ANN}", "resume --yes", "remove --yes"):
             s.ctl("backup " + line)
     s.ctl("storage key import --key-file -", text=(s.ctl("storage key export") or {}).get("text", ""))
     s.ctl("storage compact", 5, "tiering is off")
@@ -362,9 +357,9 @@ def second_factor(s):
 def mail(s, node):
     with smtplib.LMTP("127.0.0.1", node.port["lmtp"], "client.example", timeout=TIMEOUT_S) as lmtp:
         lmtp.sendmail(BOB, [ANN], MESSAGE)
-    for line in (f"mailbox list {ANN}", f"mailbox status {ANN} INBOX", "backup saved --plain", "backup list saved", "backup verify saved",
+    for line in (f"mailbox list {ANN}", f"mailbox status {ANN} INBOX", "backup run saved --plain", "backup list saved", "backup verify saved",
                  "backup drill saved", "backup status", f"user client-setup {ANN}", "user list --search example --limit 1",
-                 f"restore saved --user {ANN} --to Restored"):
+                 f"backup restore saved --user {ANN} --to Restored"):
         s.ctl(line)
     imap = imaplib.IMAP4_SSL("127.0.0.1", node.port["imap"], ssl_context=s.tls, timeout=TIMEOUT_S)
     imap.login(ANN, PASSWORD)
@@ -440,7 +435,7 @@ def web(s, node):
 def members(s, n1, n2, n3, n4):
     def invite(node):
         node.configure()
-        return (s.ctl(f"member add {node.name} ADDRESS", ADDRESS=node.peer) or {}).get("token", "")
+        return (s.ctl(f"node add {node.name} ADDRESS", ADDRESS=node.peer) or {}).get("token", "")
 
     def all_voters(data):
         return [(m["role"], m["state"]) for m in data["members"]] == [("voter", "ok")] * 3
@@ -452,8 +447,8 @@ def members(s, n1, n2, n3, n4):
     s.maild("join --config n3.conf", text=token)
     n3.start()
     s.ctl("status", when="three voters", until=all_voters)
-    for line in ("member list", "cluster health", "cluster time", "uptime", "uptime --csv",
-                 "upgrade", "upgrade finalize --yes", "verify", "member role n3 voter"):
+    for line in ("node list", "cluster health", "cluster time", "uptime", "uptime --csv",
+                 "upgrade", "upgrade finalize --yes", "verify", "node role n3 voter"):
         s.ctl(line)
     s.ctl("probe", 1, when="off")
     s.ctl("checklist --domains 0", 1, when="items are left")
@@ -461,8 +456,8 @@ def members(s, n1, n2, n3, n4):
     poll(lambda: n1.request("/metrics")[2], lambda text: "{peer=" in text or "merlion_slow" not in text)
     metrics(s, n1, label_values=False)
     s.maild("join --config n4.conf", text=invite(n4))
-    s.ctl("member replace n4 n5 ADDRESS --yes", ADDRESS=n4.peer)
-    s.ctl("member remove n5 --yes")
+    s.ctl("node replace n4 n5 ADDRESS --yes", ADDRESS=n4.peer)
+    s.ctl("node remove n5 --yes")
     s.ctl("leader transfer n2 --wait")
     s.ctl("node ok-to-stop n3")
     s.ctl("node jobs")
@@ -500,7 +495,7 @@ def members(s, n1, n2, n3, n4):
         poll(lambda: parsed(n1.request("/status.json")[2]), lambda page: page["problems"])
         routes(s, n1, ["/status.json"])
     s.ctl("node ok-to-stop", 1, "a voter is down")
-    s.ctl("member readdress n3 ADDRESS", ADDRESS=n3.closed)
+    s.ctl("node readdress n3 ADDRESS", ADDRESS=n3.closed)
     s.ctl("cluster confirm-time --yes")
     s.ctl("cluster renew")
 
@@ -630,7 +625,7 @@ def three_nodes(s):
     n1.start()
     s.ctl("cluster init")
     n1.wait_ready()
-    s.ctl("backup saved --plain")
+    s.ctl("backup run saved --plain")
     members(s, n1, n2, n3, n4)
     n1.kill()
     n2.kill()

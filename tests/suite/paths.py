@@ -22,6 +22,7 @@ STEPS_OF = {
     "ctl/hand_in": "dav-import dav-migrate import-files migrate*",
     "ctl/import": "dav-import import-files migrate*",
     "ctl/left_behind": "migrate-oddities",
+    "ctl/connection": "former-names",
     "ctl/restart": "rolling-restart",
     "ctl/source/": "import-files migrate*",
     "ctl/wait": "member-removal operator",

@@ -11,7 +11,7 @@ SLOTS = 2 * CORES  # an ordinary scenario uses about half a core
 RELEASE, ASAN, TSAN = ("build",), ("build-asan",), ("build-tsan",)
 SANITIZERS = "ASAN_OPTIONS=detect_leaks=1:abort_on_error=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
 
-FAST = ["layers", "format", "links", "man-config", "suite", "lint-changed", "reference", "interface", "unit"]
+FAST = ["layers", "format", "links", "backup-override", "man-config", "suite", "lint-changed", "reference", "interface", "unit"]
 # SMTP, submission, LMTP, IMAP, POP3, ManageSieve, HTTP, outbound SMTP, and a failover.
 CORE = ["sim", *(f"cluster-{name}" for name in ("clients", "read-your-writes", "managesieve", "http-api", "queue-exchange", "kill-leader"))]
 
@@ -79,6 +79,7 @@ def regular(base: str) -> list[Step]:
         Step("layers", "tests/layers"),
         Step("format", "tests/format"),
         Step("links", "tests/links"),
+        Step("backup-override", "tests/backup-override"),
         Step("man-config", "tests/man-config"),
         Step("suite", "tests/suite/test_suite.py"),
         Step("build-asan", build("asan"), RELEASE),

@@ -27,9 +27,7 @@ CONTEXT = {
     "user rename": "{user} renamed{n}@example.sg", "user old-login": f"old@{DOMAIN}",
     "mail search": f"--user {ANN}", "junk list": f"--user {ANN}", "mail purge": f"--user {ANN} --subject none",
     "undelete": ANN, "undelete list": ANN, "undelete matching": f"--user {ANN} --subject none --deleted-since 1d",
-    "restore": f"{{backup}} --user {ANN}", "user restore": f"{ANN} --source {{backup}}",
     "backup list": "", "backup restore": f"--user {ANN}",
-    "storage backup list": "", "storage backup restore": f"--user {ANN}",
     "import": f"imap://127.0.0.1:{{imap}} --user {ANN} --password-stdin --dry-run",
     **{f"queue {verb}": "" for verb in ("list", "hold", "release", "retry", "cancel")},
 }
@@ -47,7 +45,7 @@ def dates(days):
 def spellings(t, node):
     """All spellings have one outcome, which is not that of nonsense: so the command has read the argument, and accepted each."""
     backup, numbers = os.path.join(t.dir, "backup"), itertools.count()
-    node.ctl("backup", backup, "--plain")
+    node.ctl("backup", "run", backup, "--plain")
 
     def outcome(verb, name, text):
         n = next(numbers)

@@ -18,7 +18,7 @@ FORMULA = b"Subject: =cmd|' /C calc'!A0 \"quoted\"\r\nMessage-ID: <formula@here>
 class Bucket:
     """A destination. `objects` gives {name: size}."""
     name, drill = "the bucket", []
-    run, list = ["storage", "backup", "run"], ["storage", "backup", "list"]
+    run, list = ["backup", "run"], ["backup", "list"]
 
     def __init__(self, bucket):
         self.objects, self.get, self.put, self.delete = bucket.objects, bucket.get, bucket.put, bucket.delete
@@ -26,7 +26,7 @@ class Bucket:
 
 class Directory:
     def __init__(self, path, *options):
-        self.name, self.drill, self.run, self.list = path, [path], ["backup", path, *options], ["backup", "list", path]
+        self.name, self.drill, self.run, self.list = path, [path], ["backup", "run", path, *options], ["backup", "list", path]
 
     def objects(self):
         paths = [os.path.join(parent, name) for parent, _, names in os.walk(self.name) for name in names]
@@ -179,14 +179,14 @@ def frequent_backups(b, clock):
     b.set("backup.every_minutes", "15")
     b.set("backup.every_hours", "24")
     for _ in range(2):
-        last = b.ask("storage", "backup", "status")["last_ms"]
+        last = b.ask("backup", "bucket")["last_ms"]
         clock.advance(15 * 60 + 1)
-        wait_for(lambda: (s := b.ask("storage", "backup", "status"))["last_ms"] > last and s["state"] == "idle", 60,
+        wait_for(lambda: (s := b.ask("backup", "bucket"))["last_ms"] > last and s["state"] == "idle", 60,
                  "no backup after 15 minutes", every=0.2)
     b.set("backup.every_hours", "0")
     b.wait_code("backup-schedule-blocked")
-    wait_for(lambda: b.ask("storage", "backup", "status")["state"] == "idle", 60, "a backup does not end", every=0.2)
-    check(b.ask("storage", "backup", "run")["points"] >= 3, "recent restore points are thinned out")
+    wait_for(lambda: b.ask("backup", "bucket")["state"] == "idle", 60, "a backup does not end", every=0.2)
+    check(b.ask("backup", "run")["points"] >= 3, "recent restore points are thinned out")
 
 
 def disk_reserve(b):
@@ -214,7 +214,7 @@ def subfolders(b, place):
     imap.do("UNSUBSCRIBE P/empty")
     for name in "P/empty", "P/a/b", "P/a", "P", "Pa":
         imap.do(f"DELETE {name}")
-    words = ["restore", place.name, "--user", b.bob, "--mailbox", "P"]
+    words = ["backup", "restore", place.name, "--user", b.bob, "--mailbox", "P"]
     b.ask(*words)
     b.ask(*words, "--to", "To")
     wanted = {top + name: count for top in ("P", "To") for name, count in (("", 1), ("/a", 1), ("/a/b", 1), ("/empty", 0))}
@@ -235,7 +235,7 @@ def damaged_metadata(b, place):
 def misspelled_subcommand(b):
     for word in "dril", "stats", "verfiy":
         r = b.node.ctl("backup", word, ok=False)
-        check(r.returncode == 2 and "did you mean" in r.stderr and not os.path.exists(word), f"mailctl backup {word}: {r.stderr}")
+        check(r.returncode == 2 and "Did you mean" in r.stderr and not os.path.exists(word), f"mailctl backup {word}: {r.stderr}")
     for words in "undelete lst", "undelete help", "domain move stats", "domain move help --to other":
         check(b.node.ctl(*words.split(), ok=False).returncode, f"mailctl {words} succeeds")
 
@@ -258,7 +258,7 @@ def restores(t, server):
     rows = losses(os.path.join(b.node.data, "restore-losses.csv"))
     check("--keep-cold" in text and f"{len(rows)} of {b.ann}" in text and rows[0]["mailbox"] == "INBOX", f"{text}{rows}")
     expunge_all(b.node, b.ann)
-    result = b.ask("storage", "backup", "restore", "--user", b.ann, code=1)
+    result = b.ask("backup", "restore", "--user", b.ann, code=1)
     check(result["lost"] == len(rows) == len(losses(result["losses_file"])) and result["restored"] == 4 - len(rows), result)
     for name in cold.objects("packs/"):
         cold.delete(name)

@@ -19,8 +19,8 @@ PROBLEM, NOTICE, KEY_PROBLEM = "backup-not-encrypted", "backup-plain-points", "b
 
 
 def refused(node, code, text, *words):
-    r = node.ctl("backup", *words, ok=False)
-    check(r.returncode == code and text in r.stderr, f"backup {words}: {r}")
+    r = node.ctl("backup", "run", *words, ok=False)
+    check(r.returncode == code and text in r.stderr, f"backup run {words}: {r}")
 
 
 def wait_reports(node, *codes):
@@ -67,7 +67,7 @@ def buckets(t):
     node.ctl("settings", "set", "backup.every_hours", "0")
     with s3_memory.endpoint() as url:
         node.ctl("backup", "set", "--endpoint", url, "--region", "here", "--bucket", "backup", "--access-key", "key", text="secret\n")
-        refused(node, 1, "until its key is saved", "run")
+        refused(node, 1, "until its key is saved")
         key_save(node)
         node.ctl("backup", "run")
 
@@ -87,7 +87,7 @@ def new_directory(t):
     cluster = t.cluster(nodes=1)
     node, user = cluster.nodes[0], one_message(cluster)
     folder, key_file = t.folder("new"), os.path.join(cluster.dir, "storage.key")
-    for words in [folder], ["run", folder, "--keep", "14"], [folder, "--no-keys"], [folder, "--encrypt"]:
+    for words in [folder], [folder, "--keep", "14"], [folder, "--no-keys"], [folder, "--encrypt"]:
         refused(node, REFUSED, "--key-to FILE", *words)
     refused(node, USAGE, "inside the backup", folder, "--key-to", os.path.join(folder, "key"))
     refused(node, USAGE, "cannot be combined", folder, "--plain", "--key-to", key_file)

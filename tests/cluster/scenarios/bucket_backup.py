@@ -29,17 +29,17 @@ class Scenario:
         self.key_file = os.path.join(t.dir, "storage.key")
 
     def backup(self, *words, node=None, text=None):
-        return json.loads((node or self.node).ctl("storage", "backup", *words, "--json", text=text).stdout)
+        return json.loads((node or self.node).ctl("backup", *words, "--json", text=text).stdout)
 
     def refused(self, node, words, reason, text=None):
-        r = node.ctl("storage", "backup", *words, text=text, ok=False)
-        check(r.returncode and reason in r.stderr, f"storage backup {words}: {r.returncode} {r.stdout}{r.stderr}")
+        r = node.ctl("backup", *words, text=text, ok=False)
+        check(r.returncode and reason in r.stderr, f"backup {words}: {r.returncode} {r.stdout}{r.stderr}")
 
     def set(self, name, value):
         self.node.ctl("settings", "set", name, value, "--yes")
 
     def wait_status(self, condition, text):
-        wait_for(lambda: condition(self.backup("status")), 120, lambda: f"{text}: {self.backup('status')}", every=0.2)
+        wait_for(lambda: condition(self.backup("bucket")), 120, lambda: f"{text}: {self.backup('bucket')}", every=0.2)
 
     def wait_problem(self, code, present=True):
         def codes():
@@ -68,7 +68,7 @@ class Scenario:
         return self.mail.check_all([node])
 
     def first_backup(self):
-        self.refused(self.node, ["run"], "no backup bucket is configured")
+        self.refused(self.node, ["run"], "there is no backup bucket")
         self.set("storage.scrub_days", "0")
         s3.storage_set(self.node, self.cold)
         for _ in range(26):
@@ -123,12 +123,12 @@ class Scenario:
         self.backup("verify")
         objects = self.bucket.objects(DATA)
         self.bucket.delete(max(objects, key=objects.get))
-        r = self.node.ctl("storage", "backup", "verify", "--json", ok=False)
+        r = self.node.ctl("backup", "verify", "--json", ok=False)
         check(r.returncode == 1 and json.loads(r.stdout)["damaged"], f"a missing object is not noticed: {r.stdout}{r.stderr}")
         self.wait_problem("backup-damaged")
         result = self.backup("run")
         check(result["damaged_files"] == 1 and result["added"] and not result["lost"], f"a backup on top of a damaged one: {result}")
-        check("missing or corrupt" in " ".join(self.backup("status")["notes"]), "the repair hides the damage")
+        check("missing or corrupt" in " ".join(self.backup("bucket")["notes"]), "the repair hides the damage")
         self.backup("run", "--full")
         self.wait_problem("backup-damaged", present=False)
         self.backup("verify")
@@ -174,7 +174,7 @@ class Scenario:
         cold = s3.storage_status(self.node)["cold_bodies"]
         expunge_all(self.node, self.bob)
         with self.cold.proxy.fault("hold", "PUT", "/packs/"):  # or compaction may save the last bodies from the leader's disk
-            result = self.backup("restore", node=newcomer)
+            result = self.backup("restore", "--yes", node=newcomer)
             check((result["restored"], result["repaired"], result["lost"]) == (3, cold, 0), f"{cold} cold bodies: {result}")
             check(s3.storage_status(self.node)["cold_bodies"] == 0, "bodies stay in the lost packs")
         newcomer.stop()  # empties its cache
@@ -184,8 +184,8 @@ class Scenario:
 
     def directory(self):
         path = os.path.join(self.t.dir, "encrypted")
-        self.node.ctl("backup", path, "--encrypt")
-        again = json.loads(self.node.ctl("backup", path, "--json").stdout)
+        self.node.ctl("backup", "run", path, "--encrypt")
+        again = json.loads(self.node.ctl("backup", "run", path, "--json").stdout)
         check(again["encrypted"] and again["added"] == 0, f"the second run: {again}")
         self.node.ctl("backup", "verify", path)
         destroy(self.twin)
@@ -216,7 +216,7 @@ class Scenario:
             destroy(node)
         with self.cold.proxy.fault("down"):
             self.t.say("all nodes destroyed; from the bucket and the key: " + self.restore(self.node, *self.bucket.options()))
-        check(self.backup("status")["state"] == "paused", "a restored cluster goes on with the backups")
+        check(self.backup("bucket")["state"] == "paused", "a restored cluster goes on with the backups")
 
 
 def run(t):

@@ -132,7 +132,7 @@ def renumbered(site):
     site.check_mail()
     site.wait_announced("127.0.0.3:")
     for node in site.nodes:
-        check(f"to={new[node.name]}" in node.log_text(), f"member list shows an address that {node.name} has not announced")
+        check(f"to={new[node.name]}" in node.log_text(), f"node list shows an address that {node.name} has not announced")
     unknown = [line.split()[-1] for line in site.nodes[0].log_text().splitlines() if "unknown member in peer addresses" in line]
     check(unknown == ["member=typo"], f"the log names {unknown}")
     site.restart(lambda node: node.configure("peer", addresses=None))

@@ -211,7 +211,7 @@ def deleted_mail(node, folder):
 
 
 def by_source(cluster, folder):
-    """`user restore`, which the API offers, reads only recorded backups and fills only the account that had the mail."""
+    """`backup restore --source`, which the API offers, reads only recorded backups and fills only the account that had the mail."""
     node, other = cluster.nodes[:2]
     ann, renamed = "ann@source.example", "ann@customer.example"
     for domain in ("source.example", "customer.example"):
@@ -229,19 +229,23 @@ def by_source(cluster, folder):
     check({"source": folder, "node": node.name, "readable": False} in api.on(other).call("backup sources")["sources"], "not listed")
     copy = shutil.copytree(folder, folder + "-copy")
     for client, source in ((api, copy), (api, folder + "/../" + os.path.basename(copy)), (api.on(other), folder)):
-        for problem in (client.refused("user restore", user=ann, source=source), client.refused("backup points", source=source)):
+        for problem in (client.refused("backup restore", user=ann, source=source), client.refused("backup list", source=source)):
             check(problem.status == 404 and "has written no backup" in problem.detail, problem)
-    result = api.call("user restore", user=ann, source=folder, mailbox="Projects")
+    for words in {}, {"folder": folder}, {"source": folder, "into_new_account": True}:
+        check(api.refused("backup restore", user=ann, **words).status == 400, f"the API restores with {words}")
+    for words in [folder, "--user", ann], ["--user", ann, "--into-new-account"], ["--yes"]:
+        check(node.ctl("backup", "restore", "--source", folder, *words, ok=False).returncode == 2, f"--source with {words}")
+    result = api.call("backup restore", user=ann, source=folder, mailbox="Projects")
     check(result["restored"] == 2, result)
     expect(node, ann, {"Projects": 1, "Projects/2026": 1}, "a restore through the API")
 
     node.ctl("user", "rename", ann, renamed)
     node.ctl("alias", "remove", ann, "--yes")
-    check(api.refused("user restore", user=ann, source=folder).status == 404, "a user is re-created")
+    check(api.refused("backup restore", user=ann, source=folder).status == 404, "a user is re-created")
     node.ctl("user", "add", ann, "--password-stdin", text=PASSWORD + "\n")
-    problem = api.refused("user restore", user=ann, source=folder, to="Old")
+    problem = api.refused("backup restore", user=ann, source=folder, to="Old")
     check("different account" in problem.detail and renamed not in problem.detail, problem)
-    check(api.call("user restore", user=renamed, source=folder)["present"] == 2, "a renamed user's mail is not found")
+    check(api.call("backup restore", user=renamed, source=folder)["present"] == 2, "a renamed user's mail is not found")
 
 
 def other_cluster(t, folder, key_file, user):

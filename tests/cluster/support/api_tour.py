@@ -279,29 +279,29 @@ def storage(api):
         for verb in ("compact", "claim", "off", "on", "status", "usage", "remove", "status"):
             api.call(f"storage {verb}")
         api.call("settings set", name="backup.every_hours", value="0")
-        api.call("storage backup set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")
-        api.node.ctl("storage", "backup", "run")
-        check(api.call("storage backup status")["point"], "the backup is not shown")
-        point = rows(api, "backup points", "points", source="bucket")[0]["point"]
-        check(api.call("user restore", user=ANN, source="bucket", point=point)["present"], "the bucket lacks the user's mail")
-        for verb in ("resume", "remove", "status"):
-            api.call(f"storage backup {verb}")
+        api.call("backup set", endpoint=url, region="here", bucket="mail", access_key="key", password="secret")
+        api.node.ctl("backup", "run")
+        check(api.call("backup bucket")["point"], "the backup is not shown")
+        point = rows(api, "backup list", "points", source="bucket")[0]["point"]
+        check(api.call("backup restore", user=ANN, source="bucket", point=point)["present"], "the bucket lacks the user's mail")
+        for verb in ("resume", "remove", "bucket"):
+            api.call(f"backup {verb}")
 
 
 def members(t, api, cluster):
     unused = f"127.0.0.1:{closed_port(api)}"
-    api.node.ctl("backup", t.folder("backup"), "--plain")
+    api.node.ctl("backup", "run", t.folder("backup"), "--plain")
     rows(api, "backup status", "backups")
     source = rows(api, "backup sources", "sources")[0]["source"]
-    api.call("user restore", user=ANN, source=source, point=rows(api, "backup points", "points", source=source)[0]["point"])
+    api.call("backup restore", user=ANN, source=source, point=rows(api, "backup list", "points", source=source)[0]["point"])
     api.call("settings set", name="certificates", value=f"imap.example.org terms=agreed directory=https://{unused}/")
     for operation in ("certificate list", "certificate renew", "status", "upgrade", "upgrade finalize", "verify"):
         api.call(operation)
-    last = api.call("member list")["members"][-1]
-    api.call("member role", name=last["name"], role="voter")
-    api.call("member readdress", name=last["name"], address=last["address"])
-    api.call("member add", name="node4", address=unused)
-    api.call("member replace", old="node4", name="node5", address=unused)
+    last = api.call("node list")["members"][-1]
+    api.call("node role", name=last["name"], role="voter")
+    api.call("node readdress", name=last["name"], address=last["address"])
+    api.call("node add", name="node4", address=unused)
+    api.call("node replace", old="node4", name="node5", address=unused)
     check(api.call("uptime", month="last", time_zone="+08:00")["since"].endswith("-01T00:00:00+08:00"), "the month ignores the zone")
     api.call("settings set", name="alert.webhooks", value=f"json http://{unused}/")
     check(api.call("alert test")["failed"], "a webhook without a server passes the test")
@@ -312,7 +312,7 @@ def members(t, api, cluster):
         api.call(operation)
     check(api.call("checklist", domains=0)["left"], "a test cluster is ready to go live")
     check(not api.call("probe")["success"], "the probe succeeds while it is off")
-    api.call("member remove", name="node5")
+    api.call("node remove", name="node5")
     api.call("leader transfer", to=cluster.follower().name)
     cluster.wait_well()
     cluster.nodes[-1].configure("node", unknown="key")  # so no node restarts

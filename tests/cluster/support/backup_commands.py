@@ -49,20 +49,14 @@ def directories(t, node, user):
     refused(node, USAGE, "only to the bucket", "list", folder, "--as-of", "1h")
 
 
-def named_like_subcommands(t, node):
-    """`mailctl backup FOLDER` keeps its directories, but another directory of such a name hides no subcommand."""
-    def in_place(*words):
-        r = subprocess.run([os.path.join(t.build, "mailctl"), "--socket", node.admin, "--json", "backup", *words], cwd=t.folder("cwd"),
-                           capture_output=True, text=True)
-        check(r.returncode == 0, r)
-        return json.loads(r.stdout)
-    t.folder("cwd/run/lock")
-    check(in_place("run")["point"] == ask(node, "backup", "list")["points"][-1]["point"], "./run hides the subcommand")
-    folder = t.folder("cwd/restore")
-    in_place("restore", "--plain")
-    point = in_place("restore", "--keep", "1")["point"]
-    check([p["point"] for p in ask(node, "backup", "list", folder)["points"]] == [point], "the directory has lost its meaning")
-    in_place("remote", "--plain")
+def missing_subcommand(t, node):
+    """A word in the place of the subcommand is never taken for a directory, even if there is one of that name."""
+    for word in "lst", "./lst":
+        r = subprocess.run([os.path.join(t.build, "mailctl"), "--socket", node.admin, "backup", word, "--plain"],
+                           cwd=os.path.dirname(t.folder("cwd/lst")), capture_output=True, text=True)
+        meant = "list" if word == "lst" else "run ./lst"
+        check(r.returncode == USAGE and f"mailctl backup {meant}\n" in r.stderr and not os.listdir(t.folder("cwd/lst")), r)
+    node.ctl("backup", "run", t.folder("second"), "--plain")
     for words in ["run"], *READERS:
         refused(node, USAGE, "several backup directories", *words)
 
@@ -116,7 +110,7 @@ def bucket(t, node, user, url):
     with open(key) as f:
         check(f.read() == export, "the file is not the export")
     point = round_trip(node, user, "Bucket")["point"]
-    check(point in [p["point"] for p in ask(node, "storage", "backup", "list")["points"]], "the backup is not in the bucket")
+    check(point in [p["point"] for p in ask(node, "backup", "list", "--source", "bucket")["points"]], "the backup is not in the bucket")
     refused(node, USAGE, "only to a directory", "run", "--keep", "1")
     said = node.ctl("backup", "status").stdout
     check(url in said and "NEXT BACKUP" in said and "failed" not in said, said)
@@ -135,7 +129,7 @@ def run(t, used):
     cluster = t.cluster(nodes=1, settings=["limits.password_cost=1"])
     node, user = cluster.nodes[0], cluster.add_users(1)[0]
     directories(t, node, user)
-    named_like_subcommands(t, node)
+    missing_subcommand(t, node)
     with s3_memory.endpoint() as url:
         bucket(t, node, user, url)
     vanished(t)
