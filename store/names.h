@@ -2,9 +2,8 @@
 #ifndef STORE_NAMES_H
 #define STORE_NAMES_H
 
-#include "store/store.h"
+#include "base/slice.h"
 
-/* Whether a mailbox may have this name in the active format. True if the store cannot be read: a command decides then. */
-bool store_mailbox_name_valid(struct store *s, struct slice name);
+bool store_mailbox_name_valid(struct slice name);
 
 #endif

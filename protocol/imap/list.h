@@ -18,9 +18,9 @@ struct list_box {
 
 struct list {
     bool lsub;
-    bool want_subscribed, want_special, recursive;                  /* selection */
-    bool tell_subscribed, tell_children, tell_special, tell_rights; /* return */
-    uint32_t status;                                                /* return STATUS */
+    bool want_subscribed, want_special, recursive; /* selection */
+    bool tell_subscribed, tell_rights;             /* return */
+    uint32_t status;                               /* return STATUS */
     bool extended;
     bool inbox_prefix; /* patterns and the names of boxes are paths (layout.h) */
     struct slice reference;

@@ -13,7 +13,7 @@ static bool take_select_options(struct imap_args *a, struct list *l)
         if (imap_args_word(a, "SUBSCRIBED"))
             base = l->want_subscribed = l->tell_subscribed = true;
         else if (imap_args_word(a, "SPECIAL-USE"))
-            base = l->want_special = l->tell_special = true;
+            base = l->want_special = true;
         else if (imap_args_word(a, "RECURSIVEMATCH"))
             l->recursive = true;
         else if (!imap_args_word(a, "REMOTE")) /* there are none */
@@ -32,10 +32,8 @@ static bool take_return_options(struct imap *im, struct imap_args *a, struct lis
     do {
         if (imap_args_word(a, "SUBSCRIBED"))
             l->tell_subscribed = true;
-        else if (imap_args_word(a, "CHILDREN"))
-            l->tell_children = true;
-        else if (imap_args_word(a, "SPECIAL-USE"))
-            l->tell_special = true;
+        else if (imap_args_word(a, "CHILDREN") || imap_args_word(a, "SPECIAL-USE"))
+            continue; /* they are always returned */
         else if (imap_args_word(a, "MYRIGHTS"))
             l->tell_rights = true;
         else if (!imap_args_word(a, "STATUS"))

@@ -109,7 +109,7 @@ struct client_mail {
     bool *accepted;
     size_t n, accepted_n;
     size_t sent, answered; /* commands */
-    bool mail_ok, mail_refused;
+    bool mail_refused;
 
     uint64_t at; /* octets of content, and of its rest, that went to out */
     bool line_start, front_sent;

@@ -115,7 +115,7 @@ static void mail_answered(struct smtp_client *c, const struct client_reply *r)
     struct smtp_outcome o;
 
     if (r->code / 100 == 2) {
-        c->mail.mail_ok = c->in_transaction = true;
+        c->in_transaction = true;
         return;
     }
     client_outcome_reply(&o, r);

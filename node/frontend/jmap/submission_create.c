@@ -8,7 +8,6 @@
 #include "node/transport/outbound/queue/queue.h"
 #include "protocol/mime/text.h"
 #include "store/submission.h"
-#include "store/waiting.h"
 
 enum {
     HEADER_FIRST_BYTES = 16 * 1024,

@@ -4,7 +4,7 @@
 #include "node/core/settings/settings.h"
 
 enum { FORMAT = 1, CLOCK_MARGIN_S = 30 };
-enum { LOCKED_OUT = 0 }; /* in place of a fingerprint, so that earlier releases can read the record */
+enum { LOCKED_OUT = 0 }; /* in place of a fingerprint */
 
 struct lockout_policy lockout_policy_get(struct store_view *v)
 {

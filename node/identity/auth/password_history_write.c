@@ -1,7 +1,6 @@
 /* Updates of the password history, on the thread of the check's home queue. */
 #include "node/identity/auth/password_history_write.h"
 
-#include "node/identity/auth/admission.h"
 #include "node/identity/auth/password.h"
 #include "node/identity/auth/password_history.h"
 #include "node/core/cluster/sealed.h"

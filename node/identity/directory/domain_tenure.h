@@ -9,7 +9,7 @@
 #include "store/store.h"
 
 /* State time in milliseconds, for a domain or an address in any letter case and either form of an international name. 0 if the name
- * is not local, and in 1970 if it was added before STORE_FORMAT_TENURE. */
+ * is not local, and in 1970 if it was added before format 4. */
 int64_t domain_tenure_start_ms(struct store_view *v, struct slice address_or_domain);
 /* Is a record of that time the present owner's? stored_ms: when this cluster stored it, which is later if a move has brought it. */
 bool domain_tenure_covers(struct store_view *v, struct slice address_or_domain, int64_t time_ms, int64_t stored_ms);

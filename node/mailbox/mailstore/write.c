@@ -30,7 +30,6 @@
 #include "node/core/runtime/proposal.h"
 #include "node/mailbox/mailstore/user_audit.h"
 #include "store/compaction.h"
-#include "store/quarantine.h"
 
 enum {
     EQUAL_WAITS_MAX = 10,      /* for equal mails that came before it; then its sender is to come again */

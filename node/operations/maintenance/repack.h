@@ -5,8 +5,6 @@
 
 #include "node/core/background/job.h"
 
-enum { STORE_FORMAT_REPACK = 7 }; /* an upgrade that can still be rolled back changes no file */
-
 struct checker;
 struct config;
 struct repacker;

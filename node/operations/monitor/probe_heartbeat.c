@@ -1,6 +1,5 @@
 #include "node/operations/monitor/probe_heartbeat.h"
 
-#include "base/probe_account.h"
 #include "node/core/cluster/sealed.h"
 
 enum { RESPONSE_MAX = 64 * 1024 };

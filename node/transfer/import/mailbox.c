@@ -289,7 +289,7 @@ int mailbox_line(struct importing *i, json_t *line, json_t **answer_r)
     i->dry = json_is_true(json_object_get(line, "look")) || !i->account;
     i->origin = uidvalidity > 0 && uidvalidity <= UINT32_MAX ? (uint32_t)uidvalidity : 0;
     int rc = imap_name_read(&a, true, slice_str(given ? given : ""), &name);
-    if (rc || !store_mailbox_name_valid(i->services->store, name))
+    if (rc || !store_mailbox_name_valid(name))
         rc = err_set(&i->e, ERR_INVALID, "the mailbox name is not valid on this server: rename the folder");
     else
         rc = open_named(i, arena_str(&a, name), line, answer_r);

@@ -11,7 +11,6 @@
 #include "protocol/imap/text.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
-#include "protocol/mime/verdict.h"
 #include "store/address.h"
 #include "store/deleted_folders.h"
 #include "store/domains.h"

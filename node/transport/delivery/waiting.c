@@ -1,7 +1,6 @@
 #include "node/transport/delivery/waiting.h"
 
 #include "protocol/backend_delivery.h"
-#include "store/waiting.h"
 
 /* As for a forward, a sender who may be forged gets no bounce, and the postmaster of the address's domain is told instead. */
 static struct foreign_recipient named_of(const struct write *w, const struct delivery_target *t)

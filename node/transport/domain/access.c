@@ -3,7 +3,6 @@
 #include "base/mem.h"
 #include "node/core/runtime/address.h"
 #include "protocol/smtp/sts.h"
-#include "store/dav.h"
 #include "store/domain_place.h"
 
 #include <stdio.h>

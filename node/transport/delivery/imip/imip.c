@@ -16,7 +16,6 @@
 #include "protocol/mime/results.h"
 #include "protocol/mime/transfer.h"
 #include "protocol/smtp/submit.h"
-#include "store/meetings.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,6 @@
 #include "node/transport/delivery/sieve/blob.h"
 
 #include "protocol/mime/text.h"
-#include "store/store.h"
 
 enum { SPOOL_FROM = 2 << 20 }; /* packed bytes from which a new message is written to a spool file */
 

@@ -21,7 +21,6 @@
 #include "store/domains.h"
 #include "store/lists.h"
 #include "store/reference.h"
-#include "store/waiting.h"
 
 /* ---- recipients ---- */
 

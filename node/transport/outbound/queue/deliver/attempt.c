@@ -75,7 +75,7 @@ static uint32_t notify_of(const struct store_queue_recipient *r, const struct at
     return r->notify == QUEUE_NOTIFY_SUCCESS ? QUEUE_NOTIFY_NEVER : r->notify & ~(uint32_t)QUEUE_NOTIFY_SUCCESS;
 }
 
-/* Before format 4, the alias is known only for mail without a submitter. */
+/* In items that were queued before format 4, the alias is known only for mail without a submitter. */
 static void loop_mark(struct recipients_take *t, const struct store_queue_recipient *r)
 {
     bool is_inbound = t->a->i.account == 0 && !notice_is_own(&t->a->i);

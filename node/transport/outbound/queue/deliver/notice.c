@@ -9,7 +9,6 @@
 #include "node/core/runtime/special_mailbox.h"
 #include "node/core/trace/trace.h"
 #include "protocol/smtp/dsn.h"
-#include "store/waiting.h"
 
 #include <stdio.h>
 
