@@ -253,8 +253,7 @@ void node_jobs_start(struct node *n)
         {"move-receiver", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = move_receiver_run, .state = n->moves},
         {"queue-handover", ALWAYS, ON_MAIN_LOOP, NEEDS_LEADER, .calls.run = queue_handover_run, .state = &n->handover,
          .patience_s = LONG_STEPS},
-        {"address-changes", ALWAYS, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_WRITABLE, .calls = {.run = address_changes_run,
-         .close = background_state_free}, .state = mem_zalloc(sizeof(struct address_sender))},
+        {"address-changes", ALWAYS, ON_MAIN_LOOP, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = address_changes_run},
     };
     // clang-format on
     n->background = background_start(s, &n->loop, rows, sizeof rows / sizeof *rows);

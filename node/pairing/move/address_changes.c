@@ -2,7 +2,6 @@
 #include "node/pairing/move/address_changes.h"
 
 #include "base/arena_take.h"
-#include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "node/identity/references/referrers.h"
@@ -18,7 +17,6 @@
 
 enum {
     RETRY_MS = 500,
-    REFUSED_RETRY_MS = 10 * 1000,
     LATE_MS = 2000, /* less than a removal waits for the peers, so the address has no new owner before */
     LAG_SIZE = 16,
     LAGS_MAX = 32,
@@ -95,57 +93,16 @@ struct slice address_changes_pending(struct store_view *v, struct arena *a, uint
 
 /* ---- sending ---- */
 
-/* The peer's entry, or else a free one, or else the one that has been due for longest. */
-static struct address_refusal *refusal_of(struct address_sender *s, uint64_t cluster)
+static int row_send(struct frame *job, uint64_t cluster, struct slice value)
 {
-    struct address_refusal *found = s->refusals;
-    for (struct address_refusal *r = s->refusals; r < s->refusals + PAIR_PEERS_MAX; r++) {
-        if (r->cluster == cluster)
-            return r;
-        found = r->retry_ms < found->retry_ms ? r : found;
-    }
-    return found;
-}
-
-static struct address_change_row row_due(struct address_sender *s, struct store_view *v, uint64_t from)
-{
-    for (;;) {
-        const struct address_change_row row = store_address_change_first(v, from);
-        const struct address_refusal *r = refusal_of(s, row.cluster);
-        if (!row.cluster || r->cluster != row.cluster || r->retry_ms <= clock_steady_ms())
-            return row;
-        if ((from = row.cluster + 1) == 0)
-            return (struct address_change_row){0};
-    }
-}
-
-static void unfollowed_log(const struct pair_peer *peer, struct slice value, const char *why)
-{
-    struct address_change change;
-    if (address_change_read(value, &change))
-        log_event(LOG_WARN, "paired cluster keeps its references", LOG_S("peer", peer->name),
-                  LOG_B("address", change.address), LOG_S("why", why));
-}
-
-/* ERR_VERSION: the change and all later ones wait for the peer's upgrade. */
-static int row_send(struct frame *job, struct address_sender *s, const struct pair_peer *peer, struct slice value)
-{
-    struct pair_call call = {.cluster = peer->cluster, .method = ADDRESS_CHANGE_METHOD, .request = value};
+    struct pair_call call = {.cluster = cluster, .method = ADDRESS_CHANGE_METHOD, .request = value};
     const int rc = pair_job_call(job, &call);
-    struct address_refusal *r = refusal_of(s, peer->cluster);
     buf_close(&call.reply);
-    if (rc == ERR_VERSION && r->cluster != peer->cluster)
-        unfollowed_log(peer, value, call.why.text);
-    if (rc == ERR_VERSION)
-        *r = (struct address_refusal){peer->cluster, clock_steady_ms() + REFUSED_RETRY_MS};
-    else if (rc == 0 && r->cluster == peer->cluster)
-        *r = (struct address_refusal){0};
     return rc;
 }
 
 /* Sends the row unless the pairing is revoked, and removes it. Closes the view. */
-static int row_pass(struct frame *job, struct address_sender *s, struct store_view *v,
-                    const struct address_change_row *row)
+static int row_pass(struct frame *job, struct store_view *v, const struct address_change_row *row)
 {
     char name[NAME_SIZE];
     Merlion__Command command;
@@ -155,13 +112,15 @@ static int row_pass(struct frame *job, struct address_sender *s, struct store_vi
     const bool is_paired = pair_peer_get(v, row->cluster, &(struct pair_peer){0}) == 0;
     const struct pair_peer peer = ownership_cluster(v, row->cluster);
     store_view_close(&v);
-    if (!is_paired)
-        unfollowed_log(&peer, value, "the pairing was revoked");
-    int rc = is_paired ? row_send(job, s, &peer, value) : 0;
+    const bool is_valid = address_change_read(value, &change);
+    if (!is_paired && is_valid)
+        log_event(LOG_WARN, "paired cluster keeps its references", LOG_S("peer", peer.name),
+                  LOG_B("address", change.address), LOG_S("why", "the pairing was revoked"));
+    int rc = is_paired ? row_send(job, peer.cluster, value) : 0;
     const int64_t now_ms = replication_time_ms(job->services->replication);
     Merlion__AttributesSet *set = attributes_command(&arena, &command);
     attributes_command_add(&arena, set, owner_cluster(), slice_str(row->name), SLICE_LITERAL(""));
-    if (is_paired && address_change_read(value, &change) && now_ms - change.time_ms > LATE_MS) {
+    if (is_paired && is_valid && now_ms - change.time_ms > LATE_MS) {
         struct buf longer = {0};
         lag_append(&longer, lags, (uint64_t)change.time_ms, (uint64_t)now_ms);
         attributes_command_add(&arena, set, owner_cluster(), slice_str(lags_name(row->cluster, name)),
@@ -181,16 +140,16 @@ static void send_run(struct frame *job, void *arg)
     int failure = 0;
     for (uint64_t from = 1;
          from && failure != ERR_CANCELED && background_may_continue(owner) && frame_sync_view(job, &v) == 0;) {
-        const struct address_change_row row = row_due(owner->state, v, from);
+        const struct address_change_row row = store_address_change_first(v, from);
         if (!row.cluster) {
             store_view_close(&v);
             break;
         }
-        const int rc = row_pass(job, owner->state, v, &row);
-        if (rc)
+        const int rc = row_pass(job, v, &row);
+        if (rc) {
             from = row.cluster + 1;
-        if (rc && rc != ERR_VERSION)
             failure = rc;
+        }
     }
     if (failure)
         owner->rest_ms = RETRY_MS;
@@ -203,7 +162,7 @@ int address_changes_run(struct background_job *job)
     int rc = store_view_open(job->services->store, &v);
     if (rc)
         return rc;
-    const bool has_work = row_due(job->state, v, 1).cluster != 0;
+    const bool has_work = store_address_change_first(v, 1).cluster != 0;
     store_view_close(&v);
     if (has_work)
         pair_job_start(job->services, send_run, job);

@@ -8,14 +8,6 @@
 
 #define ADDRESS_CHANGE_METHOD "pair.address" /* takes one struct address_change */
 
-/* The state of the sender's job, initially zero: the peers that must be upgraded before they can take their next change. */
-struct address_sender {
-    struct address_refusal {
-        uint64_t cluster;
-        int64_t retry_ms; /* steady clock */
-    } refusals[PAIR_PEERS_MAX];
-};
-
 int address_changes_run(struct background_job *job); /* the sender, on the main loop of the leader */
 pair_handler address_change_serve;
 
