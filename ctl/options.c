@@ -1,6 +1,5 @@
 #include "ctl/options.h"
 
-#include "ctl/free_word.h"
 #include "ctl/setting_pairs.h"
 #include "ctl/suggest.h"
 #include "protocol/admin/codec.h"
@@ -291,6 +290,29 @@ static int words_join(struct options *o, const struct admin_arg *a, const struct
     return rv;
 }
 
+/* Keeps a mistyped or guessed subcommand from becoming the first argument. A backup would write all mail and keys into a new directory
+ * of that name, and `audit verfy` would find nothing and succeed. Other such arguments name a user or a domain, which must exist. */
+static int free_word_check(struct options *o, const struct words *w, unsigned at, struct err_detail *detail)
+{
+    static const char guesses[] = ",add,cancel,check,clean,cleanup,config,create,del,delete,disable,enable,get,help,"
+                                  "history,info,init,ll,ls,now,prune,purge,rm,schedule,show,start,stop,test,";
+    const char *word = w->word[at];
+    char padded[32];
+
+    if (o->verb->args[0].type == ADMIN_PATH && (!word[0] || strcasecmp(word, "help") == 0) && access(word, F_OK) != 0)
+        return err_set(detail, ERR_INVALID, "\"%s\" is no directory. For a new one, write ./%s", word,
+                       word[0] ? word : "NAME");
+    if (strcmp(o->verb->name, "audit") != 0)
+        return 0;
+    suggest_command(o, w->word, at + 1, NULL);
+    if (o->hint[0])
+        return err_set(detail, ERR_INVALID, "%s is no subcommand. To search for the word, write --what %s", word, word);
+    (void)snprintf(padded, sizeof padded, ",%s,", word);
+    if (!strchr(word, ',') && strcasestr(guesses, padded)) /* it may be a useful term */
+        o->warning = "the first word is no subcommand, so it was used as a search term; see --help";
+    return 0;
+}
+
 static int positionals_take(struct options *o, const struct words *w, unsigned at, struct err_detail *detail)
 {
     const struct admin_verb *v = o->verb;
@@ -300,7 +322,7 @@ static int positionals_take(struct options *o, const struct words *w, unsigned a
     for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++) {
         if (!a->positional || json_object_get(o->args, a->name)) /* none, or named */
             continue;
-        if (a == v->args && at < w->n && free_word_check(o, a, w->word[at], detail) != 0)
+        if (a == v->args && at < w->n && !o->help && free_word_check(o, w, at, detail) != 0)
             return ERR_INVALID;
         do {
             if (at >= w->n)

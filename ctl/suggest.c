@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 constexpr size_t ABBREVIATION_MIN = 3;
+constexpr size_t SHORT_WORD = 4;
 constexpr size_t LONG_WORD = 6;
 constexpr size_t COMMAND_WORDS_MAX = 3;
 
@@ -27,6 +28,8 @@ static bool is_within(struct slice a, struct slice b, unsigned edits)
 /* 3 for the word itself, 2 for one typing error, 1 for what is further away, and 0 for another word. */
 static unsigned likeness(struct slice typed, struct slice word)
 {
+    if (typed.n == word.n && word.n <= SHORT_WORD && typed.n > 0 && !memchr(word.p, tolower(typed.p[0]), word.n))
+        return 0; /* "jump" is no attempt at "dump" */
     if (is_within(typed, word, 1))
         return slice_ieq(typed, word) ? 3 : 2;
     return (typed.n >= ABBREVIATION_MIN && slice_istarts(word, typed)) ||

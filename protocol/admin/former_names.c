@@ -2,9 +2,6 @@
 
 #include <string.h>
 
-/* Release 0.8.0 had these operations under both names. They are the first rows. */
-constexpr size_t BOTH_NAMES = 8;
-
 const struct admin_former_name admin_former_names[] = {
     {"backup", "backup run"},
     {"backup points", "backup list"},
@@ -14,7 +11,7 @@ const struct admin_former_name admin_former_names[] = {
     {"storage backup list", "backup list"},
     {"storage backup verify", "backup verify"},
     {"storage backup restore", "backup restore"},
-    [BOTH_NAMES] = {"storage backup set", "backup set"},
+    {"storage backup set", "backup set"},
     {"storage backup status", "backup bucket"},
     {"storage backup resume", "backup resume"},
     {"storage backup remove", "backup remove"},
@@ -37,7 +34,7 @@ const char *admin_name_today(const char *name)
 
 const char *admin_name_before(const char *name)
 {
-    for (const struct admin_former_name *f = admin_former_names + BOTH_NAMES; f->name; f++)
+    for (const struct admin_former_name *f = admin_former_names; f->name; f++)
         if (strcmp(f->name, name) == 0)
             return f->former;
     return nullptr;

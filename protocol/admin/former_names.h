@@ -12,7 +12,7 @@ extern const struct admin_former_name admin_former_names[];
 
 /* Today's name for a former one. Any other name is returned as it is. */
 [[nodiscard]] const char *admin_name_today(const char *name);
-/* The only name under which maild 0.8.0 runs this operation, or nullptr if it knows today's. */
+/* A former name of this operation, or nullptr. It has only one if maild 0.8.0 does not know today's. */
 [[nodiscard]] const char *admin_name_before(const char *name);
 
 #endif

@@ -239,7 +239,7 @@ static void words_in_the_place_of_a_subcommand(void **state)
     word_expect("backup run", "lst test", NULL);
     assert_int_equal(mkdir("help", 0700), 0);
     word_expect("backup run", "help", NULL);
-    word_expect("audit", "verfy verif dum dmup", "did you mean mailctl audit ");
+    word_expect("audit", "verfy verif dum dmup", "is no subcommand");
     word_expect("audit", "unusual jump purge ann@example.org --what=verfy", NULL);
     word_expect("audit user", "verfy", NULL);
     assert_int_equal(parse("audit check", &o, &d), 0);
@@ -249,7 +249,7 @@ static void words_in_the_place_of_a_subcommand(void **state)
     folder_remove(dir);
 }
 
-/* A further command with subcommands and a free word needs a decision in ctl/free_word.c. */
+/* A further command with subcommands and a free word needs a decision in free_word_check (ctl/options.c). */
 static void commands_with_a_free_word(void **state)
 {
     (void)state;
