@@ -328,8 +328,8 @@ static void call_dispatch(struct admin_call *c)
 
 static bool passes_gate(const struct admin_call *c)
 {
-    static const char *const verbs[] = {"status",    "health",      "upgrade",      "upgrade finalize",
-                                        "node list", "node remove", "cluster init", "cluster join"};
+    static const char *const verbs[] = {"status",    "cluster health", "upgrade",      "upgrade finalize",
+                                        "node list", "node remove",    "cluster init", "cluster join"};
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
         if (strcmp(c->request.verb->name, verbs[i]) == 0)
             return true;

@@ -17,6 +17,7 @@ const RATE_WINDOW_MS = 20000;
 const STATES = {
   "ok": "Serving mail", "starting": "Starting", "syncing": "Syncing from another node", "healing": "Rebuilding corrupt metadata",
   "catching-up": "Catching up", "draining": "Drained", "unreachable": "Unreachable", "no-answer": "Not responding",
+  "too-old": "Version too old",
   "invited": "Invited, has not joined yet", "refused": "Rejected by the cluster", "no-leader": "Waiting for quorum",
   "disk-full": "Disk full", "state-full": "Metadata full", "memory-full": "Memory full", "slow": "Slow: out of service",
   "out-of-service": "Failed its self-test: out of service",
