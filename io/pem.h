@@ -1,5 +1,5 @@
-/* Loads the PEM files that an operator provides (RFC 7468), and names the cause when one cannot be used. Byte order
- * marks, any line ends and text between the blocks are accepted. Nothing prompts for a pass phrase. Any thread; blocks. */
+/* Loads the PEM files that an operator provides (RFC 7468) with OpenSSL's loaders, and names the cause when one cannot be used.
+ * A file with a block that OpenSSL would skip is refused. Nothing prompts for a pass phrase. Any thread; blocks. */
 #ifndef IO_PEM_H
 #define IO_PEM_H
 

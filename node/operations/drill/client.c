@@ -3,11 +3,11 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/probe_account.h"
+#include "io/pem.h"
 #include "node/core/runtime/fetch.h"
 #include "node/operations/monitor/probe_check.h"
 
 #include <inttypes.h>
-#include <openssl/err.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -59,8 +59,9 @@ SSL_CTX *drill_trust_load(const struct config *config)
     SSL_CTX *trust;
     if (fetch_trust(&trust, NULL) == ERR_NOMEM)
         mem_lacking(0);
-    if (config->queue_ca_file && SSL_CTX_load_verify_file(trust, config->queue_ca_file) != 1)
-        ERR_clear_error(); /* certificates then fail to verify, which is reported */
+    if (config->queue_ca_file)
+        (void)pem_trust_load(trust, config->queue_ca_file,
+                             NULL); /* certificates then fail to verify, which is reported */
     return trust;
 }
 

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "io/loop.h"
+#include "io/pem.h"
 #include "node/core/cluster/problems.h"
 #include "node/core/config/config.h"
 #include "node/operations/balancers/ways.h"
@@ -14,7 +15,6 @@
 
 #include <inttypes.h>
 #include <jansson.h>
-#include <openssl/err.h>
 #include <stdio.h>
 
 enum {
@@ -166,8 +166,8 @@ static SSL_CTX *trust_get(struct probe *p)
         return p->trust;
     if (fetch_trust(&p->trust, NULL) == ERR_NOMEM)
         mem_lacking(0);
-    if (p->config->queue_ca_file && SSL_CTX_load_verify_file(p->trust, p->config->queue_ca_file) != 1)
-        ERR_clear_error();
+    if (p->config->queue_ca_file)
+        (void)pem_trust_load(p->trust, p->config->queue_ca_file, NULL);
     return p->trust;
 }
 
