@@ -34,7 +34,7 @@ pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22)
 foreach(lib UV:libuv SSL:openssl LZ4:liblz4 CARES:libcares XXH:libxxhash PBC:libprotobuf-c JANSSON:jansson
             UTF8:libutf8proc IDN2:libidn2 SYSTEMD:libsystemd ARGON2:libargon2 ZLIB:zlib ZSTD:libzstd PCRE2:libpcre2-8
             EXPAT:expat ZIP:libzip CURL:libcurl LDAP:ldap LBER:lber QRENCODE:libqrencode SQLITE:sqlite3 CMOCKA:cmocka
-            ICAL:libical ICU:icu-i18n ICUUC:icu-uc)
+            ICAL:libical ICU:icu-i18n ICUUC:icu-uc SECCOMP:libseccomp)
   string(REPLACE ":" ";" pair ${lib})
   list(GET pair 0 name)
   list(GET pair 1 module)
@@ -145,7 +145,7 @@ floor(store base command ${LMDB_LIBRARY} PkgConfig::LZ4 PkgConfig::UTF8)
 floor(replication io store PkgConfig::RAFT)
 floor(node replication protocol PkgConfig::SYSTEMD PkgConfig::ARGON2 PkgConfig::ZLIB ${CRYPT_LIBRARY}
       PkgConfig::CURL PkgConfig::EXPAT PkgConfig::LDAP PkgConfig::LBER PkgConfig::QRENCODE PkgConfig::SQLITE PkgConfig::ZSTD
-      PkgConfig::ICAL PkgConfig::ICU PkgConfig::ICUUC)
+      PkgConfig::ICAL PkgConfig::ICU PkgConfig::ICUUC PkgConfig::SECCOMP)
 include(node/frontend/http/assets.cmake)
 target_sources(node PRIVATE $<TARGET_OBJECTS:assets>)
 floor(ctl protocol PkgConfig::ZLIB PkgConfig::LZ4 PkgConfig::ZSTD)

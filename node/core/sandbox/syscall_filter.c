@@ -1,134 +1,107 @@
 #include "node/core/sandbox/syscall_filter.h"
 
-#include "base/err.h"
-
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/audit.h>
-#include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sched.h>
-#include <stddef.h>
-#include <stdint.h>
+#include <seccomp.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
-#if defined(__x86_64__)
-#define ARCHITECTURE AUDIT_ARCH_X86_64
-#elif defined(__aarch64__)
-#define ARCHITECTURE AUDIT_ARCH_AARCH64
-#endif
-
-#ifdef ARCHITECTURE
+/* Linux numbers new calls alike on all architectures, a few each year. */
+constexpr int NEW_CALLS_END = 512;
+static_assert(SCMP_SYS(clone3) < NEW_CALLS_END);
 
 struct filter {
-    struct sock_filter code[1024];
-    unsigned short n;
+    scmp_filter_ctx rules;
+    bool failed;
+    bool is_allowed[NEW_CALLS_END];
 };
 
-/* If the instruction is a comparison that fails, it skips the next `skip` ones. */
-static void emit(struct filter *f, uint16_t code, uint32_t operand, uint8_t skip)
+/* A call that this architecture lacks has a negative number. */
+static void allow(struct filter *f, const int *calls, size_t n)
 {
-    ENSURE(f->n < sizeof f->code / sizeof f->code[0]);
-    f->code[f->n++] = (struct sock_filter){.code = code, .jf = skip, .k = operand};
-}
-
-static void allow(struct filter *f, const unsigned *calls, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        emit(f, BPF_JMP | BPF_JEQ, calls[i], 1);
-        emit(f, BPF_RET, SECCOMP_RET_ALLOW, 0);
-    }
+    for (const int *call = calls; call < calls + n; call++)
+        if (*call >= 0) {
+            f->failed |= seccomp_rule_add(f->rules, SCMP_ACT_ALLOW, *call, 0) != 0;
+            f->is_allowed[*call] = true;
+        }
 }
 
 /* Allows the call if these bits of an argument have one of the values. The kernel ignores the upper half of all such arguments. */
-static void allow_if(struct filter *f, unsigned call, unsigned argument, uint32_t mask, const unsigned *values,
-                     size_t n)
+static void allow_if(struct filter *f, int call, unsigned argument, uint32_t mask, const int *values, size_t n)
 {
-    emit(f, BPF_JMP | BPF_JEQ, call, (uint8_t)(2 * n + 3));
-    emit(f, BPF_LD | BPF_ABS, (uint32_t)(offsetof(struct seccomp_data, args) + argument * sizeof(uint64_t)), 0);
-    emit(f, BPF_ALU | BPF_AND, mask, 0);
-    allow(f, values, n);
-    emit(f, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, nr), 0);
+    for (size_t i = 0; i < n && call >= 0; i++)
+        f->failed |= seccomp_rule_add(f->rules, SCMP_ACT_ALLOW, call, 1,
+                                      SCMP_CMP(argument, SCMP_CMP_MASKED_EQ, mask, (uint32_t)values[i])) != 0;
 }
 
-#define LIST(...) (const unsigned[]){__VA_ARGS__}, sizeof((const unsigned[]){__VA_ARGS__}) / sizeof(unsigned)
+#define LIST(...) (const int[]){__VA_ARGS__}, sizeof((const int[]){__VA_ARGS__}) / sizeof(int)
+#define S SCMP_SYS
 
 // clang-format off
 static void parser_allow(struct filter *f)
 {
-    allow(f, LIST(SYS_ppoll, SYS_recvfrom, SYS_sendmsg, SYS_write, SYS_getrusage, SYS_brk, SYS_mmap, SYS_mremap, SYS_munmap,
-                  SYS_mprotect, SYS_madvise, SYS_futex, SYS_sched_yield, SYS_getrandom, SYS_clock_gettime, SYS_getpid, SYS_gettid,
-                  SYS_rt_sigaction, SYS_rt_sigprocmask, SYS_rt_sigreturn, SYS_sigaltstack, SYS_restart_syscall, SYS_exit_group));
-#ifdef __x86_64__
-    allow(f, LIST(SYS_poll));
-#endif
-    allow_if(f, SYS_tgkill, 0, UINT32_MAX, LIST((unsigned)getpid())); /* for abort */
+    allow(f, LIST(S(poll), S(ppoll), S(recvfrom), S(sendmsg), S(write), S(getrusage), S(brk), S(mmap), S(mremap), S(munmap),
+                  S(mprotect), S(madvise), S(futex), S(sched_yield), S(getrandom), S(clock_gettime), S(getpid), S(gettid),
+                  S(rt_sigaction), S(rt_sigprocmask), S(rt_sigreturn), S(sigaltstack), S(restart_syscall), S(exit_group)));
+    allow_if(f, S(tgkill), 0, UINT32_MAX, LIST(getpid())); /* for abort */
 }
 
 /* Landlock does not cover a file's mode, owner, times, attributes or watches, so no such call is here. Before Linux 6.2 it does not
  * cover truncation either, which open also does for a reader, and for the access mode 3, which needs no right at all. */
 static void files_allow(struct filter *f)
 {
-    allow_if(f, SYS_openat, 2, O_ACCMODE | O_TRUNC, LIST(O_RDONLY, O_WRONLY, O_RDWR, O_WRONLY | O_TRUNC, O_RDWR | O_TRUNC));
-    allow(f, LIST(SYS_newfstatat, SYS_fstat, SYS_statx, SYS_statfs, SYS_fstatfs, SYS_faccessat, SYS_faccessat2, SYS_readlinkat,
-                  SYS_getdents64, SYS_getcwd, SYS_chdir, SYS_fchdir, SYS_umask, SYS_memfd_create));
-    allow(f, LIST(SYS_mkdirat, SYS_unlinkat)); /* Landlock refuses them, but `mkdir -p` and `rm -f` need the usual errors */
-#ifdef __x86_64__
-    allow_if(f, SYS_open, 1, O_ACCMODE | O_TRUNC, LIST(O_RDONLY, O_WRONLY, O_RDWR, O_WRONLY | O_TRUNC, O_RDWR | O_TRUNC));
-    allow(f, LIST(SYS_creat, SYS_stat, SYS_lstat, SYS_access, SYS_readlink, SYS_getdents, SYS_mkdir, SYS_unlink, SYS_rmdir));
-#endif
+    allow_if(f, S(openat), 2, O_ACCMODE | O_TRUNC, LIST(O_RDONLY, O_WRONLY, O_RDWR, O_WRONLY | O_TRUNC, O_RDWR | O_TRUNC));
+    allow(f, LIST(S(newfstatat), S(fstat), S(statx), S(statfs), S(fstatfs), S(faccessat), S(faccessat2), S(readlinkat),
+                  S(getdents64), S(getcwd), S(chdir), S(fchdir), S(umask), S(memfd_create)));
+    allow(f, LIST(S(mkdirat), S(unlinkat))); /* Landlock refuses them, but `mkdir -p` and `rm -f` need the usual errors */
+    allow_if(f, S(open), 1, O_ACCMODE | O_TRUNC, LIST(O_RDONLY, O_WRONLY, O_RDWR, O_WRONLY | O_TRUNC, O_RDWR | O_TRUNC));
+    allow(f, LIST(S(creat), S(stat), S(lstat), S(access), S(readlink), S(getdents), S(mkdir), S(unlink), S(rmdir)));
 }
 
 static void descriptors_allow(struct filter *f)
 {
-    allow(f, LIST(SYS_read, SYS_readv, SYS_pread64, SYS_preadv, SYS_preadv2, SYS_writev, SYS_pwrite64, SYS_pwritev, SYS_pwritev2,
-                  SYS_lseek, SYS_sendfile, SYS_splice, SYS_tee, SYS_copy_file_range, SYS_fadvise64, SYS_readahead, SYS_ftruncate,
-                  SYS_fallocate, SYS_fsync, SYS_fdatasync, SYS_flock, SYS_close, SYS_close_range, SYS_dup, SYS_dup3, SYS_pipe2,
-                  SYS_pselect6, SYS_epoll_create1, SYS_epoll_ctl, SYS_epoll_pwait, SYS_eventfd2, SYS_signalfd4, SYS_timerfd_create,
-                  SYS_timerfd_settime, SYS_timerfd_gettime, SYS_sendto, SYS_recvmsg, SYS_shutdown, SYS_getsockname, SYS_getpeername,
-                  SYS_getsockopt, SYS_setsockopt));
-#ifdef __x86_64__
-    allow(f, LIST(SYS_dup2, SYS_pipe, SYS_select, SYS_epoll_create, SYS_epoll_wait, SYS_eventfd));
-#endif
+    allow(f, LIST(S(read), S(readv), S(pread64), S(preadv), S(preadv2), S(writev), S(pwrite64), S(pwritev), S(pwritev2),
+                  S(lseek), S(sendfile), S(splice), S(tee), S(copy_file_range), S(fadvise64), S(readahead), S(ftruncate),
+                  S(fallocate), S(fsync), S(fdatasync), S(flock), S(close), S(close_range), S(dup), S(dup3), S(pipe2),
+                  S(pselect6), S(epoll_create1), S(epoll_ctl), S(epoll_pwait), S(eventfd2), S(signalfd4), S(timerfd_create),
+                  S(timerfd_settime), S(timerfd_gettime), S(sendto), S(recvmsg), S(shutdown), S(getsockname), S(getpeername),
+                  S(getsockopt), S(setsockopt)));
+    allow(f, LIST(S(dup2), S(pipe), S(select), S(epoll_create), S(epoll_wait), S(eventfd)));
     /* Not F_SETOWN, which sends signals to any process of the user. */
-    allow_if(f, SYS_fcntl, 1, UINT32_MAX, LIST(F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD, F_SETFD, F_GETFL, F_SETFL, F_GETLK, F_SETLK, F_SETLKW,
+    allow_if(f, S(fcntl), 1, UINT32_MAX, LIST(F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD, F_SETFD, F_GETFL, F_SETFL, F_GETLK, F_SETLK, F_SETLKW,
                                                F_OFD_GETLK, F_OFD_SETLK, F_OFD_SETLKW, F_GETPIPE_SZ, F_SETPIPE_SZ, F_GET_SEALS, F_ADD_SEALS));
-    allow_if(f, SYS_ioctl, 1, UINT32_MAX, LIST(TCGETS, TIOCGWINSZ, TIOCGPGRP, FIONREAD, FIONBIO, FIOCLEX, FIONCLEX));
+    allow_if(f, S(ioctl), 1, UINT32_MAX, LIST(TCGETS, TIOCGWINSZ, TIOCGPGRP, FIONREAD, FIONBIO, FIOCLEX, FIONCLEX));
     /* Not SOCK_DGRAM, which can send to any named socket. */
-    allow_if(f, SYS_socketpair, 1, ~(uint32_t)(SOCK_CLOEXEC | SOCK_NONBLOCK), LIST(SOCK_STREAM, SOCK_SEQPACKET));
+    allow_if(f, S(socketpair), 1, ~(uint32_t)(SOCK_CLOEXEC | SOCK_NONBLOCK), LIST(SOCK_STREAM, SOCK_SEQPACKET));
 }
 
 /* No call acts on another process, or leaves the process group, which is killed as a whole. */
 static void processes_allow(struct filter *f)
 {
-    allow_if(f, SYS_clone, 0, CLONE_PARENT | CLONE_NEWUSER | CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS |
+    allow_if(f, S(clone), 0, CLONE_PARENT | CLONE_NEWUSER | CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS |
                               CLONE_NEWCGROUP, LIST(0));
-    allow_if(f, SYS_prlimit64, 0, UINT32_MAX, LIST(0));
-    allow(f, LIST(SYS_execve, SYS_execveat, SYS_exit, SYS_wait4, SYS_waitid, SYS_set_tid_address, SYS_set_robust_list, SYS_rseq,
-                  SYS_prctl, SYS_seccomp, SYS_membarrier, SYS_mincore, SYS_msync, SYS_getrlimit, SYS_setrlimit));
-    allow(f, LIST(SYS_getuid, SYS_geteuid, SYS_getresuid, SYS_getgid, SYS_getegid, SYS_getresgid, SYS_getgroups, SYS_capget, SYS_getppid,
-                  SYS_getpgid, SYS_getsid, SYS_getpriority, SYS_getcpu, SYS_sched_getaffinity, SYS_sched_getparam, SYS_sched_getscheduler,
-                  SYS_sched_get_priority_min, SYS_sched_get_priority_max, SYS_get_mempolicy, SYS_uname, SYS_sysinfo, SYS_times));
-    allow(f, LIST(SYS_gettimeofday, SYS_clock_getres, SYS_nanosleep, SYS_clock_nanosleep, SYS_getitimer, SYS_setitimer, SYS_timer_create,
-                  SYS_timer_settime, SYS_timer_gettime, SYS_timer_getoverrun, SYS_timer_delete, SYS_rt_sigpending, SYS_rt_sigsuspend,
-                  SYS_rt_sigtimedwait));
-#ifdef __x86_64__
-    allow(f, LIST(SYS_fork, SYS_vfork, SYS_arch_prctl, SYS_getpgrp, SYS_time, SYS_alarm, SYS_pause));
-#endif
+    allow_if(f, S(prlimit64), 0, UINT32_MAX, LIST(0));
+    allow(f, LIST(S(execve), S(execveat), S(exit), S(wait4), S(waitid), S(set_tid_address), S(set_robust_list), S(rseq),
+                  S(prctl), S(seccomp), S(membarrier), S(mincore), S(msync), S(getrlimit), S(setrlimit)));
+    allow(f, LIST(S(getuid), S(geteuid), S(getresuid), S(getgid), S(getegid), S(getresgid), S(getgroups), S(capget), S(getppid),
+                  S(getpgid), S(getsid), S(getpriority), S(getcpu), S(sched_getaffinity), S(sched_getparam), S(sched_getscheduler),
+                  S(sched_get_priority_min), S(sched_get_priority_max), S(get_mempolicy), S(uname), S(sysinfo), S(times)));
+    allow(f, LIST(S(gettimeofday), S(clock_getres), S(nanosleep), S(clock_nanosleep), S(getitimer), S(setitimer), S(timer_create),
+                  S(timer_settime), S(timer_gettime), S(timer_getoverrun), S(timer_delete), S(rt_sigpending), S(rt_sigsuspend),
+                  S(rt_sigtimedwait)));
+    allow(f, LIST(S(fork), S(vfork), S(arch_prctl), S(getpgrp), S(time), S(alarm), S(pause)));
 }
 // clang-format on
 
 int syscall_filter_install(enum syscall_profile profile)
 {
-    struct filter f = {0};
-    emit(&f, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, arch), 0);
-    f.code[f.n++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ, ARCHITECTURE, 1, 0);
-    emit(&f, BPF_RET, SECCOMP_RET_KILL_PROCESS, 0);
-    emit(&f, BPF_LD | BPF_ABS, offsetof(struct seccomp_data, nr), 0);
+    struct filter f = {.rules = seccomp_init(SCMP_ACT_ERRNO(EPERM))};
+    /* This fails where seccomp(2) is forbidden, as by our systemd unit. A foreign call then kills only its thread. */
+    (void)seccomp_attr_set(f.rules, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_KILL_PROCESS);
     parser_allow(&f);
     if (profile >= SYSCALLS_PROGRAM) {
         files_allow(&f);
@@ -136,23 +109,17 @@ int syscall_filter_install(enum syscall_profile profile)
         processes_allow(&f);
     }
     if (profile >= SYSCALLS_CLIENT) {
-        allow_if(&f, SYS_socket, 0, UINT32_MAX, LIST(AF_INET, AF_INET6));
-        allow(&f, LIST(SYS_connect, SYS_bind, SYS_sendmmsg, SYS_recvmmsg));
+        allow_if(&f, S(socket), 0, UINT32_MAX, LIST(AF_INET, AF_INET6));
+        allow(&f, LIST(S(connect), S(bind), S(sendmmsg), S(recvmmsg)));
     }
-    emit(&f, BPF_JMP | BPF_JGE, SYS_clone3, 1);
-    emit(&f, BPF_RET, SECCOMP_RET_ERRNO | ENOSYS, 0);
-    emit(&f, BPF_RET, SECCOMP_RET_ERRNO | EPERM, 0);
-    return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){f.n, f.code}, 0, 0);
+    for (int call = S(clone3); call < NEW_CALLS_END; call++)
+        f.failed |= !f.is_allowed[call] && seccomp_rule_add(f.rules, SCMP_ACT_ERRNO(ENOSYS), call, 0) != 0;
+    const bool is_loaded = !f.failed && seccomp_load(f.rules) == 0;
+    seccomp_release(f.rules);
+    return is_loaded ? 0 : -1;
 }
 
 bool syscall_filter_is_available(void)
 {
     return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, NULL, 0, 0) < 0 && errno == EFAULT;
 }
-
-#else
-// clang-format off
-int syscall_filter_install(enum syscall_profile profile) { (void)profile; return -1; }
-bool syscall_filter_is_available(void) { return false; }
-// clang-format on
-#endif

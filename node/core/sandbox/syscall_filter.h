@@ -1,4 +1,4 @@
-/* The seccomp allowlists of the sandboxes, for x86-64 and arm64. Any other call fails with EPERM, or with ENOSYS if it is so new that
+/* The seccomp allowlists of the sandboxes, compiled by libseccomp. Any other call fails with EPERM, or with ENOSYS if it is so new that
  * the C library has a fallback for it. */
 #ifndef NODE_SANDBOX_SYSCALL_FILTER_H
 #define NODE_SANDBOX_SYSCALL_FILTER_H
