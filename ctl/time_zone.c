@@ -3,7 +3,7 @@
 #include "base/json.h"
 #include "ctl/connection.h"
 #include "protocol/admin/date.h"
-#include "protocol/admin/duration.h"
+#include "protocol/admin/tzif.h"
 
 #include <ctype.h>
 #include <limits.h>
@@ -127,8 +127,12 @@ void time_zone_write_text(struct slice text, struct buf *out)
 
 /* ---- taking ---- */
 
-/* The offset is that of the moment which the date stands for, so that a last day ends at midnight even if the clocks change.
- * Repeated and skipped times are read as by tzif_to_utc. */
+static int64_t zone_to_local(void *, int64_t utc_s)
+{
+    return utc_s + clock_at(utc_s * 1000).tm_gmtoff;
+}
+
+/* The offset is that of the moment which the date stands for, so that a last day ends at midnight even if the clocks change. */
 static void date_take(struct options *o, const struct admin_arg *a)
 {
     const char *text = json_get_string(o->args, a->name);
@@ -137,14 +141,12 @@ static void date_take(struct options *o, const struct admin_arg *a)
 
     if (!text || !date_read(text, &d) || d.has_offset)
         return;
-    const int64_t ms = date_ms(&d, a->last_day);
-    const long before = clock_at(ms - DURATION_DAY_MS).tm_gmtoff;
-    const long after = clock_at(ms + DURATION_DAY_MS).tm_gmtoff;
+    const int64_t local_s = date_ms(&d, a->last_day) / 1000;
+    const int64_t utc_s = local_time_to_utc(zone_to_local, NULL, local_s);
     if (!has_zone)
         return;
-    bool is_after = clock_at(ms - before * 1000).tm_gmtoff != before && clock_at(ms - after * 1000).tm_gmtoff == after;
     buf_append_str(&out, text);
-    date_offset_write(is_after ? after : before, &out);
+    date_offset_write(local_s - utc_s, &out);
     json_object_set_new(o->args, a->name, json_stringn((const char *)buf_slice(&out).p, buf_len(&out)));
     buf_close(&out);
 }

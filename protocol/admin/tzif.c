@@ -148,9 +148,21 @@ int64_t tzif_to_local(const struct tzif *z, int64_t utc_s)
     return utc_s + offset_at(z, utc_s);
 }
 
+int64_t local_time_to_utc(int64_t (*to_local)(void *zone, int64_t utc_s), void *zone, int64_t local_s)
+{
+    const int64_t before_s = local_s - (to_local(zone, local_s - DAY_S) - (local_s - DAY_S));
+    if (to_local(zone, before_s) == local_s)
+        return before_s;
+    const int64_t after_s = local_s - (to_local(zone, local_s + DAY_S) - (local_s + DAY_S));
+    return to_local(zone, after_s) == local_s ? after_s : before_s;
+}
+
+static int64_t zone_to_local(void *z, int64_t utc_s)
+{
+    return tzif_to_local(z, utc_s);
+}
+
 int64_t tzif_to_utc(const struct tzif *z, int64_t local_s)
 {
-    int64_t before_s = local_s - offset_at(z, local_s - DAY_S);
-    int64_t after_s = local_s - offset_at(z, local_s + DAY_S);
-    return tzif_to_local(z, before_s) != local_s && tzif_to_local(z, after_s) == local_s ? after_s : before_s;
+    return local_time_to_utc(zone_to_local, (void *)z, local_s);
 }

@@ -1,5 +1,6 @@
-/* Local time in a zone of the tz database (RFC 8536). The C library knows only the zone in the environment, which a process with
- * threads cannot change. Times are seconds since the epoch; a local one counts as if it were UTC. Any thread. */
+/* Local time in a zone of the tz database (RFC 8536). No library of Debian does this job: the C library knows only the zone in the
+ * environment, which a process with threads cannot change, and ICU has its own, outdated copy of the database.
+ * Times are seconds since the epoch; a local one counts as if it were UTC. Any thread. */
 #ifndef PROTOCOL_ADMIN_TZIF_H
 #define PROTOCOL_ADMIN_TZIF_H
 
@@ -22,5 +23,7 @@ void tzif_close(struct tzif *z);
 int64_t tzif_to_local(const struct tzif *z, int64_t utc_s);
 /* A repeated local time gives its first occurrence. A skipped one is read with the offset from before the change. */
 int64_t tzif_to_utc(const struct tzif *z, int64_t local_s);
+/* The same for a zone of another kind, which `to_local` gets as its first argument. */
+int64_t local_time_to_utc(int64_t (*to_local)(void *zone, int64_t utc_s), void *zone, int64_t local_s);
 
 #endif

@@ -160,14 +160,14 @@ int64_t calendar_zone_to_local(struct calendar_zone *z, int64_t utc)
     return utc + (n > 0 ? z->transitions[n - 1].after : z->transitions[0].before);
 }
 
+static int64_t zone_to_local(void *z, int64_t utc)
+{
+    return calendar_zone_to_local(z, utc);
+}
+
 int64_t calendar_zone_to_utc(struct calendar_zone *z, int64_t local)
 {
-    int64_t eve = local - ICAL_DAY_S, next_day = local + ICAL_DAY_S;
-    int64_t before = local - (calendar_zone_to_local(z, eve) - eve);
-    if (calendar_zone_to_local(z, before) == local)
-        return before;
-    int64_t after = local - (calendar_zone_to_local(z, next_day) - next_day);
-    return calendar_zone_to_local(z, after) == local ? after : before;
+    return local_time_to_utc(zone_to_local, z, local);
 }
 
 static void observance_summarize(const struct ical_node *observance, struct buf *out)
