@@ -17,11 +17,22 @@ static int functions_find(struct err_detail *e)
         const char *name;
         void *pointer;
     } symbols[] = {
-        {"curl_global_init", &libcurl.global_init},   {"curl_easy_init", &libcurl.easy_init},
-        {"curl_easy_setopt", &libcurl.easy_setopt},   {"curl_easy_getinfo", &libcurl.easy_getinfo},
-        {"curl_easy_perform", &libcurl.easy_perform}, {"curl_easy_reset", &libcurl.easy_reset},
-        {"curl_easy_cleanup", &libcurl.easy_cleanup}, {"curl_easy_strerror", &libcurl.easy_strerror},
-        {"curl_slist_append", &libcurl.slist_append}, {"curl_slist_free_all", &libcurl.slist_free_all},
+        {"curl_global_init", &libcurl.global_init},
+        {"curl_easy_init", &libcurl.easy_init},
+        {"curl_easy_setopt", &libcurl.easy_setopt},
+        {"curl_easy_getinfo", &libcurl.easy_getinfo},
+        {"curl_easy_perform", &libcurl.easy_perform},
+        {"curl_easy_reset", &libcurl.easy_reset},
+        {"curl_easy_cleanup", &libcurl.easy_cleanup},
+        {"curl_easy_strerror", &libcurl.easy_strerror},
+        {"curl_slist_append", &libcurl.slist_append},
+        {"curl_slist_free_all", &libcurl.slist_free_all},
+        {"curl_url", &libcurl.url},
+        {"curl_url_set", &libcurl.url_set},
+        {"curl_url_get", &libcurl.url_get},
+        {"curl_url_cleanup", &libcurl.url_cleanup},
+        {"curl_url_strerror", &libcurl.url_strerror},
+        {"curl_free", &libcurl.free},
     };
     void *library = RTLD_DEFAULT;
     if (!dlsym(library, symbols[0].name) && !(library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL)))

@@ -22,6 +22,12 @@ extern struct libcurl_functions {
     const char *(*easy_strerror)(CURLcode);
     struct curl_slist *(*slist_append)(struct curl_slist *, const char *);
     void (*slist_free_all)(struct curl_slist *);
+    CURLU *(*url)(void);
+    CURLUcode (*url_set)(CURLU *, CURLUPart, const char *, unsigned);
+    CURLUcode (*url_get)(CURLU *, CURLUPart, char **, unsigned);
+    void (*url_cleanup)(CURLU *);
+    const char *(*url_strerror)(CURLUcode);
+    void (*free)(void *);
 } libcurl;
 
 /* Initializes the library, and loads it first unless the program links it. Must precede any other use of libcurl.

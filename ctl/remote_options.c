@@ -1,63 +1,31 @@
 #include "ctl/remote_options.h"
 
+#include "base/url.h"
 #include "ctl/remote_steps.h"
 #include "ctl/text_file.h"
 #include "protocol/admin/routes.h"
 
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LETTERS_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 enum { TOKEN_FILE_MAX = 4096 };
-
-static bool host_is_loopback(struct slice host)
-{
-    char text[INET6_ADDRSTRLEN];
-    struct in_addr ipv4;
-    if (slice_ieq(host, SLICE_LITERAL("localhost")) || slice_eq(host, SLICE_LITERAL("[::1]")))
-        return true;
-    snprintf(text, sizeof text, "%.*s", (int)host.n, (const char *)host.p);
-    return inet_pton(AF_INET, text, &ipv4) == 1 && ntohl(ipv4.s_addr) >> 24 == IN_LOOPBACKNET;
-}
-
-/* Stricter than libcurl, so that both see the same host. Returns the path, or NULL. */
-static const char *authority_parse(const char *at, struct slice *host_r)
-{
-    uint64_t port;
-    bool bracket = at[0] == '[';
-    size_t n = bracket ? 1 + strspn(at + 1, "0123456789abcdefABCDEF:.") : strspn(at, LETTERS_DIGITS "-._");
-    if (n == 0 || (bracket && at[n++] != ']'))
-        return NULL;
-    *host_r = slice_make(at, n);
-    at += n;
-    n = strcspn(at, "/");
-    if (n > 0 && (at[0] != ':' || slice_u64(slice_make(at + 1, n - 1), UINT16_MAX, &port) || port == 0))
-        return NULL;
-    return at + n;
-}
 
 int server_url_parse(const char *text, struct server_url *url_r, struct err_detail *e)
 {
-    struct slice host;
-    struct slice all = slice_str(text);
-    struct slice prefix = SLICE_LITERAL(ADMIN_ROUTE_PREFIX);
-    bool tls = slice_istarts(all, SLICE_LITERAL("https://"));
-    bool plain = slice_istarts(all, SLICE_LITERAL("http://"));
-    const char *path = tls || plain ? authority_parse(strchr(text, '/') + 2, &host) : NULL;
-    if (!path || path[strspn(path, LETTERS_DIGITS "-._~/%")])
-        return err_set(e, ERR_INVALID, "--server: expected a URL such as https://mail.example.org:8443");
-    url_r->loopback = host_is_loopback(host);
-    if (plain && !url_r->loopback)
+    struct url url;
+    struct slice base = slice_str(text), prefix = SLICE_LITERAL(ADMIN_ROUTE_PREFIX);
+    const char *why = strpbrk(text, "?#") ? "It must have no query or fragment" : url_parse(base, &url, NULL);
+    if (why)
+        return err_set(e, ERR_INVALID, "--server: expected a URL such as https://mail.example.org:8443. %s", why);
+    if (!url.is_https && !url.is_loopback)
         return err_set(e, ERR_INVALID,
                        "--server: http would send the token in clear; use https, or a loopback address");
-    size_t n = strlen(path);
-    while (n > 0 && path[n - 1] == '/')
-        n--;
-    if (n >= prefix.n && slice_eq(slice_make(path + n - prefix.n, prefix.n), prefix))
-        n -= prefix.n;
-    url_r->base = slice_first(all, (size_t)(path - text) + n);
+    while (base.p[base.n - 1] == '/')
+        base.n--;
+    if (base.n > strlen("https://") + prefix.n && slice_eq(slice_from(base, base.n - prefix.n), prefix))
+        base.n -= prefix.n;
+    *url_r = (struct server_url){base, url.is_loopback};
     return 0;
 }
 

@@ -8,7 +8,7 @@ struct server_url {
     struct slice base; /* without a trailing slash or ADMIN_ROUTE_PREFIX; it points into the text */
     bool loopback;
 };
-/* Accepts https://HOST[:PORT][/PATH], and http:// for a loopback host. 0 or ERR_INVALID. Pure. */
+/* Accepts https://HOST[:PORT][/PATH], and http:// for a loopback host. 0 or ERR_INVALID. It loads libcurl. */
 int server_url_parse(const char *text, struct server_url *url_r, struct err_detail *e);
 
 /* Decides between the socket and a server, from the options and the environment. 0, or ERR_INVALID if they contradict each other. */

@@ -3,6 +3,7 @@
 #include "base/base64.h"
 #include "base/clock.h"
 #include "base/percent.h"
+#include "base/url.h"
 #include "ctl/source/protocol_log.h"
 #include "ctl/source/wire.h"
 
@@ -15,34 +16,43 @@ enum { TRIES_BEFORE_PROBE = 3 };
 
 /* ---- links ---- */
 
-/* Takes "scheme://authority" off the URL, and returns it without a default port. Empty: it is no HTTP URL. */
-static struct slice origin_take(struct slice *url)
+/* Servers send links with spaces and other characters that no URL has. */
+#define LINK_CHARACTERS PERCENT_UNRESERVED "%/?:@!$&'()*+,;="
+
+/* Appends the path and the query of an absolute link, and returns its origin. NULL, with an error text: it is invalid. */
+static const char *origin_take(struct web *w, struct slice link, struct buf *path)
 {
-    const bool is_tls = slice_istarts(*url, SLICE_LITERAL("https://"));
-    if (!is_tls && !slice_istarts(*url, SLICE_LITERAL("http://")))
-        return SLICE_LITERAL("");
-    const struct slice port = slice_str(is_tls ? ":443" : ":80");
-    const size_t start = is_tls ? 8 : 7;
-    const struct slice origin = slice_first(*url, start + slice_find(slice_from(*url, start), '/'));
-    *url = slice_from(*url, origin.n);
-    return slice_eq(slice_from(origin, origin.n - port.n), port) ? slice_first(origin, origin.n - port.n) : origin;
+    struct url url;
+    struct buf encoded = {0}, target = {0};
+    percent_encode(link, LINK_CHARACTERS "[]", &encoded);
+    const char *why = url_parse(buf_slice(&encoded), &url, &target);
+    percent_encode(buf_slice(&target), LINK_CHARACTERS, path);
+    buf_close(&encoded);
+    buf_close(&target);
+    if (why)
+        err_set(w->e, ERR_DENIED, "invalid URL %.*s: %s", (int)slice_first(link, 100).n, (const char *)link.p, why);
+    return why ? NULL : arena_str(&w->arena, slice_str(url.origin));
 }
 
 const char *web_resolve(struct web *w, struct slice link)
 {
     struct buf path = {0};
-    const struct slice origin = origin_take(&link);
-    if (origin.n && !slice_ieq(origin, slice_str(w->origin))) {
-        err_set(w->e, ERR_DENIED, "%s refers to another host, %.*s, which gets no credentials unless it is the source",
-                w->origin, (int)slice_first(origin, 100).n, (const char *)origin.p);
-        return NULL;
+    const char *origin = w->origin;
+    if (url_is_http(link)) {
+        origin = origin_take(w, link, &path);
+    } else {
+        if (link.n == 0 || link.p[0] != '/')
+            buf_append(&path, w->path, (size_t)(strrchr(w->path, '/') + 1 - w->path));
+        percent_encode(link, LINK_CHARACTERS, &path);
     }
-    if (link.n == 0 || link.p[0] != '/')
-        buf_append(&path, w->path, origin.n ? 1 : (size_t)(strrchr(w->path, '/') + 1 - w->path));
-    percent_encode(link, PERCENT_UNRESERVED "%/?:@!$&'()*+,;=", &path);
     const char *copy = arena_str(&w->arena, buf_slice(&path));
     buf_close(&path);
-    return copy;
+    w->origin = w->origin ? w->origin : origin; /* the first link is the source */
+    if (!origin || strcmp(origin, w->origin) == 0)
+        return origin ? copy : NULL;
+    err_set(w->e, ERR_DENIED, "%s refers to another host, %.100s, which gets no credentials unless it is the source",
+            w->origin, origin);
+    return NULL;
 }
 
 const char *web_link(struct web *w, const char *format, ...)
@@ -60,12 +70,12 @@ const char *web_link(struct web *w, const char *format, ...)
 
 int web_open(struct web *w, const char *url)
 {
-    struct slice rest = slice_str(url);
     const char *failure = libcurl_load();
-    w->origin = arena_str(&w->arena, origin_take(&rest));
-    w->path = "/";
-    w->path = web_resolve(w, rest);
-    return failure ? err_set(w->e, ERR_IO, "this needs libcurl (Debian: libcurl4): %s", failure) : 0;
+    if (failure)
+        return err_set(w->e, ERR_IO, "this needs libcurl (Debian: libcurl4): %s", failure);
+    ENSURE(url_is_http(slice_str(url)));
+    w->path = web_resolve(w, slice_str(url));
+    return w->path ? 0 : ERR_INVALID;
 }
 
 void web_close(struct web *w)

@@ -1,5 +1,6 @@
 #include "node/admin/audit.h"
 
+#include "base/url.h"
 #include "base/url_password.h"
 #include "base/clock.h"
 #include "node/identity/access/access.h"
@@ -219,7 +220,7 @@ static bool shows_secret(const char *setting, struct slice value)
     for (struct slice word; (word = slice_word(&value)).n > 0;) {
         struct slice secret = slice_from(word, secret_cut(word).n);
         if ((secret.n > 0 && !secret_is_sealed(secret)) || url_password_find(word) < word.n ||
-            (setting_has_secret_urls(setting) && secret_is_url(word)))
+            (setting_has_secret_urls(setting) && url_is_http(word)))
             return true;
     }
     return false;

@@ -30,7 +30,7 @@ void acme_key_free(struct acme_key **k);                                /* NULL 
 /* ---- requests ---- */
 
 /* The body of a POST (6.2). account: its URL; NULL: the key itself goes along (7.3). payload: JSON, or empty to read what is
- * there (6.3). nonce and url: acme_nonce_take, acme_path. */
+ * there (6.3). nonce and url: acme_nonce_take, acme_url_is_allowed. */
 void acme_request_write(const struct acme_key *k, const char *account, const char *nonce, const char *url,
                         struct slice payload, struct buf *out);
 /* External account binding (7.3.4): credentials that the CA issued outside ACME. */
@@ -49,9 +49,8 @@ void acme_finalize_write(const struct acme_key *k, const char *name, struct buf 
 
 /* ---- answers ---- */
 
-/* The path of a URL on the directory's own server (https, the same name and port), which is in url; NULL: it leads elsewhere,
- * or has characters that no URL has. */
-const char *acme_path(const char *directory, const char *url);
+/* Whether a URL is on the directory's own server (https, the same name and port), and has only the characters of URLs. */
+bool acme_url_is_allowed(const char *directory, const char *url);
 bool acme_nonce_take(struct slice field, char nonce_r[ACME_NONCE_MAX]);
 
 struct acme_directory {
@@ -77,7 +76,7 @@ struct acme_authorization {
     char token[129];              /* of that challenge; "": it has none, or a longer one */
     struct acme_refusal refusal;
 };
-/* 0, or ERR_PROTOCOL: it makes no sense. directory: its URL, as acme_path has it. */
+/* 0, or ERR_PROTOCOL: it makes no sense. directory: its URL. */
 int acme_directory_read(const char *directory, struct slice json, struct acme_directory *d_r);
 int acme_order_read(const char *directory, struct slice json, struct acme_order *o_r);
 int acme_authorization_read(const char *directory, struct slice json, struct acme_authorization *a_r);

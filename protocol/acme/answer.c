@@ -1,5 +1,7 @@
 #include "protocol/acme/acme.h"
 
+#include "base/url.h"
+
 #include <jansson.h>
 #include <stdio.h>
 #include <time.h>
@@ -14,13 +16,11 @@ static bool url_sane(const char *url)
     return n > 0 && n < ACME_URL_MAX;
 }
 
-const char *acme_path(const char *directory, const char *url)
+bool acme_url_is_allowed(const char *directory, const char *url)
 {
-    static const char scheme[] = "https://";
-    size_t n = sizeof scheme - 1 + strcspn(directory + sizeof scheme - 1, "/?");
-    bool within = url_sane(url) && strncmp(directory, scheme, sizeof scheme - 1) == 0 && strlen(url) > n &&
-                  slice_ieq(slice_make(directory, n), slice_make(url, n)) && url[n] == '/';
-    return within ? url + n : NULL;
+    struct url own, other;
+    return url_sane(url) && !url_parse(slice_str(directory), &own, NULL) && !url_parse(slice_str(url), &other, NULL) &&
+           own.is_https && strcmp(own.origin, other.origin) == 0;
 }
 
 bool acme_nonce_take(struct slice field, char nonce_r[ACME_NONCE_MAX])
@@ -48,7 +48,7 @@ static bool url_take(const char *directory, const json_t *value, char out[ACME_U
 {
     const char *url = json_string_value(value);
     out[0] = 0;
-    if (!url || !acme_path(directory, url))
+    if (!url || !acme_url_is_allowed(directory, url))
         return false;
     snprintf(out, ACME_URL_MAX, "%s", url);
     return true;

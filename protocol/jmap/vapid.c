@@ -5,10 +5,10 @@
 #include "base/err.h"
 #include "base/es256.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "protocol/jmap/json.h"
 #include "protocol/jmap/webpush.h"
 
-#include <ctype.h>
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 
@@ -44,24 +44,11 @@ void vapid_public_key(const uint8_t seed[VAPID_SEED_SIZE], struct buf *out)
     EVP_PKEY_free(key);
 }
 
-/* RFC 6454 section 6.1: in lower case, and without the default port. */
-static json_t *origin_of(struct slice url)
-{
-    const struct slice port = SLICE_LITERAL(":443");
-    struct buf text = {0};
-    for (size_t i = 0; i < url.n && (i < strlen("https://") || !strchr("/?#", url.p[i])); i++)
-        buf_append_byte(&text, (uint8_t)tolower(url.p[i]));
-    struct slice origin = buf_slice(&text);
-    if (slice_eq(slice_from(origin, origin.n - port.n), port))
-        origin.n -= port.n;
-    json_t *value = jmap_text(origin);
-    buf_close(&text);
-    return value;
-}
-
 void vapid_claims(struct slice url, struct slice domain, int64_t expires_s, struct buf *out)
 {
-    json_t *claims = json_pack("{s:o, s:I, s:o*}", "aud", origin_of(url), "exp", (json_int_t)expires_s, "sub",
+    struct url parsed;
+    json_t *audience = url_parse(url, &parsed, NULL) ? json_null() : jmap_text(slice_str(parsed.origin));
+    json_t *claims = json_pack("{s:o, s:I, s:o*}", "aud", audience, "exp", (json_int_t)expires_s, "sub",
                                json_sprintf("mailto:postmaster@%.*s", (int)domain.n, (const char *)domain.p));
     jmap_json_write(claims, out);
     json_decref(claims);

@@ -9,6 +9,7 @@
 #include "base/percent.h"
 #include "base/sign.h"
 #include "base/split.h"
+#include "base/url.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -58,13 +59,9 @@ static char *member_copy(const json_t *object, const char *name, const char *ali
 
 static bool is_confidential(const char *uri)
 {
-    static const char *const loopback[] = {"http://127.0.0.1", "http://[::1]"};
-    if (!consists_of(slice_str(uri), PERCENT_UNRESERVED ":/?[]&=%+"))
-        return false;
-    for (size_t i = 0; i < sizeof loopback / sizeof loopback[0]; i++)
-        if (slice_istarts(slice_str(uri), slice_str(loopback[i])) && strchr(":/", uri[strlen(loopback[i])]))
-            return true;
-    return slice_istarts(slice_str(uri), SLICE_LITERAL("https://"));
+    struct url url;
+    return consists_of(slice_str(uri), PERCENT_UNRESERVED ":/?[]&=%+") && !url_parse(slice_str(uri), &url, NULL) &&
+           (url.is_https || url.is_loopback);
 }
 
 static int given_parse(struct slice token, struct oauth_credentials *c, struct err_detail *e)

@@ -51,40 +51,6 @@ unsigned tls_report_uris(const char *texts, unsigned n, struct slice uris_r[TLS_
     return records == 1 ? record_read(found, uris_r) : 0;
 }
 
-static bool is_host(struct slice host)
-{
-    for (size_t i = 0; i < host.n; i++)
-        if (!isalnum(host.p[i]) && host.p[i] != '-' && host.p[i] != '.')
-            return false;
-    return host.n > 0;
-}
-
-/* RFC 3986 3: no user, and the fragment is the reader's own. */
-bool tls_report_web(struct slice uri, struct tls_report_web *w_r)
-{
-    uint64_t port = 0;
-    if (!slice_istarts(uri, SLICE_LITERAL("https://")))
-        return false;
-    uri = slice_from(uri, strlen("https://"));
-    uri = slice_first(uri, slice_find(uri, '#'));
-    size_t end = 0;
-    while (end < uri.n && uri.p[end] != '/' && uri.p[end] != '?')
-        end++;
-    struct slice place = slice_first(uri, end), path = slice_from(uri, end);
-    struct slice host = slice_first(place, slice_find(place, ':'));
-    for (size_t i = 0; i < path.n; i++)
-        if (path.p[i] <= ' ' || path.p[i] >= 0x7f)
-            return false;
-    if (!is_host(host) || host.n >= sizeof w_r->host || path.n + 1 >= sizeof w_r->path ||
-        (host.n < place.n && (slice_u64(slice_from(place, host.n + 1), 65535, &port) || port == 0)))
-        return false;
-    w_r->port = (unsigned)port;
-    snprintf(w_r->host, sizeof w_r->host, "%.*s", (int)host.n, (const char *)host.p);
-    snprintf(w_r->path, sizeof w_r->path, "%s%.*s", path.n && path.p[0] == '/' ? "" : "/", (int)path.n,
-             path.n ? (const char *)path.p : "");
-    return true;
-}
-
 bool tls_report_mailbox(struct slice uri, struct buf *out)
 {
     size_t before = buf_len(out);

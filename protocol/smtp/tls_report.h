@@ -20,14 +20,6 @@ unsigned tls_report_uris(const char *texts, unsigned n, struct slice uris_r[TLS_
 /* Appends the address of a "mailto:" URI (RFC 6068); false, and nothing: it is another one, or has several addresses. */
 bool tls_report_mailbox(struct slice uri, struct buf *out);
 
-/* Where a report is posted to. */
-struct tls_report_web {
-    char host[254], path[512];
-    unsigned port; /* 0: not said */
-};
-/* Of an "https:" URI; false: it is another one, or longer than any that makes sense. */
-bool tls_report_web(struct slice uri, struct tls_report_web *w_r);
-
 /* ---- rows ---- */
 
 enum tls_policy_kind { TLS_POLICY_NONE, TLS_POLICY_STS, TLS_POLICY_TLSA };

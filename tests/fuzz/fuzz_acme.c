@@ -11,7 +11,7 @@ static const uint8_t key_der[] = {0x30, 0x31, 2,    1,    1,    4,    32,   [38]
 
 static void url_check(const char *url)
 {
-    ENSURE(!url[0] || acme_path(directory, url));
+    ENSURE(!url[0] || acme_url_is_allowed(directory, url));
     for (; *url; url++)
         ENSURE(*url > ' ' && *url < 127 && *url != '"' && *url != '\\');
 }

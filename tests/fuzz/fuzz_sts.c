@@ -5,6 +5,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "base/mem.h"
+#include "base/url.h"
 
 static void record_read(struct slice in)
 {
@@ -17,9 +18,11 @@ static void record_read(struct slice in)
         if (tls_report_mailbox(uris[i], &box))
             ENSURE(slice_find(buf_slice(&box), '\n') == buf_len(&box));
     tls_report_mailbox(in, &box);
-    struct tls_report_web w;
-    if (tls_report_web(in, &w))
-        ENSURE(w.host[0] && w.path[0] == '/' && !strpbrk(w.path, " \r\n") && !strpbrk(w.host, " \r\n/@"));
+    struct url url;
+    buf_clear(&box);
+    if (!url_parse(in, &url, &box))
+        ENSURE(url.host[0] && !strpbrk(url.host, " \r\n/@") && buf_slice(&box).p[0] == '/' &&
+               slice_find(buf_slice(&box), '\n') == buf_len(&box) && slice_find(buf_slice(&box), ' ') == buf_len(&box));
     buf_close(&box);
     mem_free(text);
 }

@@ -1,6 +1,7 @@
 #include "node/core/cluster/sealed.h"
 
 #include "base/base64.h"
+#include "base/url.h"
 #include "node/core/settings/route_password.h"
 #include "replication/keys.h"
 
@@ -119,14 +120,9 @@ int secret_open_words(struct replication *r, const char *setting, const char *ke
     return words_change(r, setting, key, text, open_if_sealed, out);
 }
 
-bool secret_is_url(struct slice word)
-{
-    return slice_istarts(word, SLICE_LITERAL("https://")) || slice_istarts(word, SLICE_LITERAL("http://"));
-}
-
 static int seal_if_url(struct replication *r, const char *setting, struct slice word, struct buf *out)
 {
-    if (secret_is_url(word))
+    if (url_is_http(word))
         return seal(r, setting, word, out);
     buf_append_slice(out, word);
     return 0;

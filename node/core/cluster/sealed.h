@@ -27,8 +27,7 @@ void secret_seal_words(struct replication *r, const char *setting, const char *k
 int secret_open_words(struct replication *r, const char *setting, const char *key, struct slice text, struct buf *out);
 
 bool secret_is_sealed(struct slice s); /* it begins with sealed: */
-bool secret_is_url(struct slice word); /* it begins with http:// or https:// */
-/* A setting's text with every such word sealed. secret_open_words with the key "" reverses it. */
+/* A setting's text with every HTTP URL sealed. secret_open_words with the key "" reverses it. */
 void secret_seal_urls(struct replication *r, const char *setting, struct slice text, struct buf *out);
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/inside.h"
 #include "base/mem.h"
 #include "base/task.h"
+#include "base/url.h"
 
 #include <openssl/err.h>
 
@@ -262,21 +263,19 @@ bool fetch_url_is_valid(struct slice url)
 {
     char *text = mem_strndup(url);
     CURLU *parsed = curl_url();
-    bool valid = (slice_istarts(url, SLICE_LITERAL("https://")) || slice_istarts(url, SLICE_LITERAL("http://"))) &&
-                 curl_url_set(parsed, CURLUPART_URL, text, 0) == CURLUE_OK;
+    bool valid = url_is_http(url) && curl_url_set(parsed, CURLUPART_URL, text, 0) == CURLUE_OK;
     curl_url_cleanup(parsed);
     mem_wipe(text, url.n);
     mem_free(text);
     return valid;
 }
 
-static int url_parse(struct fetch_transfer *t)
+static int url_read(struct fetch_transfer *t)
 {
     const struct fetch *f = t->request;
-    bool https = slice_istarts(slice_str(f->url), SLICE_LITERAL("https://"));
-    if (!https && !slice_istarts(slice_str(f->url), SLICE_LITERAL("http://")))
+    if (!url_is_http(slice_str(f->url)))
         return err_set(&t->why, ERR_INVALID, "invalid URL: it must begin with https:// or http://");
-    if (https && !f->trust)
+    if (!f->trust && slice_istarts(slice_str(f->url), SLICE_LITERAL("https://")))
         return err_set(&t->why, ERR_INVALID, "no CA certificates are loaded");
     CURLUcode rc =
         curl_url_set(t->url, CURLUPART_URL, f->url, (f->url_credentials ? 0 : CURLU_DISALLOW_USER) | CURLU_PATH_AS_IS);
@@ -360,7 +359,7 @@ void fetch_begin(struct fetch *f, struct fetch_client *client)
     list_append(&client->transfers, &t->link);
     uv_timer_init(client->timer.loop, &t->deadline);
     t->deadline.data = t;
-    t->error = url_parse(t);
+    t->error = url_read(t);
     connection_configure(t);
     tls_configure(t);
     headers_configure(t);

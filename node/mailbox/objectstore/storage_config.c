@@ -3,16 +3,16 @@
 #include "node/mailbox/objectstore/storage_config.h"
 
 #include "base/json.h"
+#include "base/url.h"
 #include "node/core/runtime/fetch.h"
 #include "replication/replication.h"
 
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <stdio.h>
 
 #define SEAL_NAME SLICE_LITERAL("storage.secret_key")
 
-enum { VERSION = 1, FLAG_VIRTUAL_HOST = 1, SEALED_MAX = 1024, PORT_MAX = 65535 };
+enum { VERSION = 1, FLAG_VIRTUAL_HOST = 1, SEALED_MAX = 1024 };
 
 static bool consists_of(struct slice text, const char *punctuation)
 {
@@ -42,70 +42,32 @@ static void text_store(struct slice value, char out[STORAGE_TEXT_SIZE])
 
 /* ---- endpoints ---- */
 
-/* The host of "HOST[:PORT]", with its brackets if it has any. */
-static struct slice host_of(struct slice authority)
+static int endpoint_set(struct storage_config *c, struct slice text, struct err_detail *e)
 {
-    const bool bracketed = authority.n && authority.p[0] == '[';
-    return slice_first(authority, bracketed ? slice_find(authority, ']') + 1 : slice_find(authority, ':'));
-}
-
-static struct slice endpoint_host(const struct storage_config *c)
-{
-    const char *scheme_end = strstr(c->endpoint, "://");
-    return host_of(slice_str(scheme_end ? scheme_end + 3 : ""));
-}
-
-/* The length of the IP address that the host is, or 0 for a name. */
-static size_t host_address(struct slice host, uint8_t address_r[16])
-{
-    char text[STORAGE_TEXT_SIZE];
-    const bool bracketed = host.n > 2 && host.p[0] == '[' && host.p[host.n - 1] == ']';
-    text_store(bracketed ? slice_make(host.p + 1, host.n - 2) : host, text);
-    if (inet_pton(bracketed ? AF_INET6 : AF_INET, text, address_r) != 1)
-        return 0;
-    return bracketed ? 16 : 4;
-}
-
-static int endpoint_set(struct storage_config *c, struct slice url, struct err_detail *e)
-{
-    const bool https = slice_istarts(url, SLICE_LITERAL("https://"));
-    uint8_t address[16];
-    uint64_t port = 0;
-    if (!https && !slice_istarts(url, SLICE_LITERAL("http://")))
-        return err_set(e, ERR_INVALID, "--endpoint must begin with https:// or http://");
-    const struct slice rest = slice_from(url, strlen(https ? "https://" : "http://"));
-    const struct slice authority = slice_first(rest, slice_find(rest, '/'));
-    const struct slice host = host_of(authority);
-    const struct slice port_text = slice_from(authority, host.n);
-    if (slice_find(rest, '@') < rest.n)
+    struct url url;
+    struct buf target = {0};
+    const char *why = url_parse(text, &url, &target);
+    const bool has_path = buf_len(&target) > 1 || slice_find(text, '#') < text.n;
+    buf_close(&target);
+    if (slice_find(text, '@') < text.n)
         return err_set(e, ERR_INVALID, "--endpoint must not contain credentials: use --access-key");
-    if (rest.n > authority.n + 1)
+    if (why)
+        return err_set(e, ERR_INVALID, "--endpoint must be a URL such as https://HOST[:PORT]. %s", why);
+    if (has_path)
         return err_set(e, ERR_INVALID, "--endpoint must not have a path: use --bucket and --prefix");
-    if (!host_address(host, address) && (host.n == 0 || !isalnum(host.p[0]) || !consists_of(host, "._-")))
+    if (!url.is_address && (!isalnum((uint8_t)url.host[0]) || !consists_of(slice_str(url.host), "._-")))
         return err_set(e, ERR_INVALID, "--endpoint needs a host name, an IPv4 address, or an IPv6 address in brackets");
-    if (port_text.n && (port_text.p[0] != ':' || slice_u64(slice_from(port_text, 1), PORT_MAX, &port) || port == 0))
-        return err_set(e, ERR_INVALID, "the port of --endpoint must be a number from 1 to %d", PORT_MAX);
-    text_store(slice_first(url, url.n - rest.n + host.n), c->endpoint);
-    const size_t n = strlen(c->endpoint);
-    for (size_t i = 0; i < n; i++)
-        c->endpoint[i] = (char)tolower((unsigned char)c->endpoint[i]);
-    if (port && port != (https ? 443 : 80))
-        snprintf(c->endpoint + n, sizeof c->endpoint - n, ":%u", (unsigned)port);
+    text_store(slice_str(url.origin), c->endpoint);
     return 0;
 }
 
 bool storage_config_is_exposed(const struct storage_config *c)
 {
-    const struct slice host = endpoint_host(c);
-    const struct slice local = SLICE_LITERAL(".localhost");
-    uint8_t address[16];
-    const size_t n = host_address(host, address);
-    if (!slice_istarts(slice_str(c->endpoint), SLICE_LITERAL("http://")))
+    struct url url;
+    if (url_parse(slice_str(c->endpoint), &url, NULL) || url.is_https || url.is_loopback)
         return false;
-    if (n)
-        return n == 4 ? address[0] != 127 : memcmp(address, &in6addr_loopback, n) != 0;
-    return !slice_eq(host, slice_from(local, 1)) &&
-           !(host.n > local.n && slice_eq(slice_from(host, host.n - local.n), local));
+    const char *last_label = strrchr(url.host, '.');
+    return !last_label || strcmp(last_label, ".localhost") != 0;
 }
 
 /* ---- the other fields ---- */
@@ -205,13 +167,13 @@ int storage_config_check(const struct storage_config *c, struct err_detail *e)
                                        {c->bucket, "--bucket"},
                                        {c->access_key, "--access-key"},
                                        {c->secret_key, "the secret key"}};
-    uint8_t address[16];
+    struct url url;
     for (size_t i = 0; i < sizeof required / sizeof *required; i++)
         if (!required[i][0][0])
             return err_set(e, ERR_INVALID,
                            "%s is missing: a bucket needs --endpoint, --region, --bucket, --access-key and its secret",
                            required[i][1]);
-    if (c->virtual_host && host_address(endpoint_host(c), address))
+    if (c->virtual_host && !url_parse(slice_str(c->endpoint), &url, NULL) && url.is_address)
         return err_set(e, ERR_INVALID, "--virtual-host needs a host name in --endpoint, not an IP address");
     return 0;
 }

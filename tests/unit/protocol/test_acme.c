@@ -136,27 +136,26 @@ static void short_numbers(void **state)
 static void paths(void **state)
 {
     static const struct {
-        const char *url, *path;
+        const char *url;
+        bool is_allowed;
     } rows[] = {
-        {"https://ca.test:14000/order/1?x=y", "/order/1?x=y"},
-        {"HTTPS://CA.test:14000/order/1", "/order/1"},
-        {"https://ca.test:14000", NULL},
-        {"https://ca.test/order/1", NULL}, /* another port */
-        {"https://ca.test:140001/order/1", NULL},
-        {"https://ca.test:14000@evil.test/", NULL},
-        {"https://evil.test/https://ca.test:14000/", NULL},
-        {"http://ca.test:14000/order/1", NULL},
-        {"https://ca.test:14000/a b", NULL},
-        {"https://ca.test:14000/a\r\nHost: evil.test", NULL},
-        {"https://ca.test:14000/a\"b", NULL},
-        {"", NULL},
+        {"https://ca.test:14000/order/1?x=y", true},
+        {"HTTPS://CA.test:14000/order/1", true},
+        {"https://ca.test:14000", true},
+        {"https://ca.test/order/1", false}, /* another port */
+        {"https://ca.test:140001/order/1", false},
+        {"https://ca.test:14000@evil.test/", false},
+        {"https://evil.test/https://ca.test:14000/", false},
+        {"http://ca.test:14000/order/1", false},
+        {"https://ca.test:14000/a b", false},
+        {"https://ca.test:14000/a\r\nHost: evil.test", false},
+        {"https://ca.test:14000/a\"b", false},
+        {"", false},
     };
     (void)state;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        const char *path = acme_path("https://ca.test:14000/directory", rows[i].url);
-        if (!path != !rows[i].path || (path && strcmp(path, rows[i].path) != 0))
-            fail_msg("%s: %s", rows[i].url, path ? path : "refused");
-    }
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (acme_url_is_allowed("https://ca.test:14000/directory", rows[i].url) != rows[i].is_allowed)
+            fail_msg("%s", rows[i].url);
     char nonce[ACME_NONCE_MAX];
     assert_true(acme_nonce_take(SLICE_LITERAL("oFvnlFP1wIhRlYS2jTaXbA"), nonce));
     assert_string_equal(nonce, "oFvnlFP1wIhRlYS2jTaXbA");

@@ -59,33 +59,6 @@ static void test_mailboxes(void **state)
     }
 }
 
-static void test_webs(void **state)
-{
-    static const struct {
-        const char *uri, *host;
-        unsigned port;
-        const char *path;
-    } table[] = {{"https://Reports.example/v1?a=b", "Reports.example", 0, "/v1?a=b"},
-                 {"https://a.example:8443", "a.example", 8443, "/"},
-                 {"https://a.example?x#y", "a.example", 0, "/?x"},
-                 {"http://a.example/", NULL, 0, NULL},
-                 {"https://user@a.example/", NULL, 0, NULL},
-                 {"https://a.example:0/", NULL, 0, NULL},
-                 {"https://a.example:x/", NULL, 0, NULL},
-                 {"https://a.example/x HTTP/1.1\r\nX: y", NULL, 0, NULL},
-                 {"https:///x", NULL, 0, NULL}};
-    (void)state;
-    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
-        struct tls_report_web w;
-        assert_int_equal(tls_report_web(slice_str(table[i].uri), &w), table[i].host != NULL);
-        if (!table[i].host)
-            continue;
-        assert_string_equal(w.host, table[i].host);
-        assert_string_equal(w.path, table[i].path);
-        assert_int_equal(w.port, table[i].port);
-    }
-}
-
 static const char policy[] = "version: STSv1\r\nmode: enforce\r\nmx: mx.b.example\r\nmx: *.b.example\r\nmax_age: 9\r\n";
 
 static void count(struct buf *rows, const char *domain, enum tls_policy_kind kind, const char *failure,
@@ -207,8 +180,8 @@ static void test_mail(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who), cmocka_unit_test(test_mailboxes), cmocka_unit_test(test_webs),
-        cmocka_unit_test(test_day), cmocka_unit_test(test_many),      cmocka_unit_test(test_mail),
+        cmocka_unit_test(test_who),  cmocka_unit_test(test_mailboxes), cmocka_unit_test(test_day),
+        cmocka_unit_test(test_many), cmocka_unit_test(test_mail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

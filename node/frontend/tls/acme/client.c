@@ -2,9 +2,9 @@
 
 #include "base/clock.h"
 #include "base/task.h"
+#include "base/url.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <time.h>
 
 enum {
@@ -98,7 +98,7 @@ static void answered(struct fetch *f, const struct fetch_response *a, const char
     buf_append_slice(&c->body, a->body);
     snprintf(c->location, sizeof c->location, "%.*s", (int)slice_first(location, ACME_URL_MAX - 1).n,
              location.n ? (const char *)location.p : "");
-    if (!acme_path(c->directory, c->location))
+    if (!acme_url_is_allowed(c->directory, c->location))
         c->location[0] = 0;
     acme_nonce_take(fetch_header(a, "Replay-Nonce"), c->nonce);
 }
@@ -133,7 +133,7 @@ static int exchange(struct acme_client *c, const char *url, const struct buf *po
 
 int client_get(struct acme_client *c, const char *url, struct err_detail *e)
 {
-    if (!acme_path(c->directory, url))
+    if (!acme_url_is_allowed(c->directory, url))
         return err_set(e, ERR_PROTOCOL, "invalid response from %s", c->host);
     return exchange(c, url, NULL, e);
 }
@@ -191,14 +191,11 @@ static void found(struct dns_lookup *l, const struct dns_answer *a)
 
 static int server_find(struct acme_client *c, struct err_detail *e)
 {
-    const char *from = c->directory + strlen("https://");
-    size_t n = strcspn(from, ":/?");
-    unsigned long port = from[n] == ':' ? strtoul(from + n + 1, NULL, 10) : 443;
-    struct sockaddr_in scratch;
-    if (n == 0 || n >= sizeof c->host || port == 0 || port > 65535)
+    struct url url;
+    if (url_parse(slice_str(c->directory), &url, NULL) || !acme_url_is_allowed(c->directory, c->directory))
         return err_set(e, ERR_INVALID, "%s is not a valid ACME directory URL", c->directory);
-    snprintf(c->host, sizeof c->host, "%.*s", (int)n, from);
-    if (uv_ip4_addr(c->host, 0, &scratch) == 0) {
+    snprintf(c->host, sizeof c->host, "%.*s", DNS_NAME_MAX, url.host);
+    if (url.is_address) {
         memcpy(c->addresses[c->address_n++], c->host, DNS_ADDRESS_TEXT_MAX); /* a short one */
         return 0;
     }
@@ -235,8 +232,8 @@ int client_open(struct acme_client *c, struct err_detail *e)
     c->http = fetch_client_new(&c->loop);
     uv_timer_init(&c->loop, &c->tick);
     uv_timer_start(&c->tick, woken, TICK_MS, TICK_MS);
-    int r = acme_path(c->directory, c->directory) ? 0 : err_set(e, ERR_INVALID, "%s is not a valid URL", c->directory);
-    if (r || (r = dns_new(&c->loop, &dc, &c->dns, e)) || (r = tls_open(c, e)) || (r = server_find(c, e)))
+    int r = dns_new(&c->loop, &dc, &c->dns, e);
+    if (r || (r = tls_open(c, e)) || (r = server_find(c, e)))
         return r;
     return directory_read(c, e);
 }

@@ -13,6 +13,7 @@
 #include "node/identity/directory/ldap/stream.h"
 #include "store/attributes.h"
 
+#include <fnmatch.h>
 #include <ldap.h>
 
 enum { TEXT_MAX = 4096, CLIENT_PEM_MAX = 12 * 1024, HOST_MAX = 253, ATTRIBUTE_MAX = 128 };
@@ -82,30 +83,24 @@ static int preset_read(const struct reading *r)
 
 /* ---- servers ---- */
 
-/* ("ldap://" / "ldaps://") (name / "[" IPv6address "]") [":" port] ["/"] */
-static bool url_parse(struct arena *a, const char *url, bool plaintext, struct ldap_server *s)
+/* Only a host and a port. libldap would also take a DN and what follows it, any text as a host, and port 0 for the default. */
+static bool server_parse(struct arena *a, const char *url, bool plaintext, struct ldap_server *s)
 {
-    bool ldaps = slice_istarts(slice_str(url), SLICE_LITERAL("ldaps://"));
-    if (!ldaps && !slice_istarts(slice_str(url), SLICE_LITERAL("ldap://")))
+    LDAPURLDesc *parts;
+    if (!url || strpbrk(url, "?%") || fnmatch("*:0", url, FNM_LEADING_DIR) == 0 || ldap_url_parse(url, &parts) != 0)
         return false;
-    const char *host = strchr(url, '/') + 2;
-    bool brackets = *host == '[';
-    host += brackets;
-    size_t n = strspn(host, brackets ? DIGITS "abcdefABCDEF:." : LETTERS DIGITS ".-_");
-    if (n == 0 || n > HOST_MAX || *host == '.' || (brackets && host[n] != ']'))
-        return false;
-    struct slice rest = slice_str(host + n + brackets);
-    if (rest.n && rest.p[rest.n - 1] == '/')
-        rest.n--;
-    uint64_t port = ldaps ? LDAPS_PORT : LDAP_PORT;
-    if (rest.n && (rest.p[0] != ':' || slice_u64(slice_from(rest, 1), UINT16_MAX, &port) != 0 || port == 0))
-        return false;
+    const bool ldaps = strcmp(parts->lud_scheme, "ldaps") == 0;
+    const char *host = parts->lud_host ? parts->lud_host : "";
+    const size_t n = strspn(host, LETTERS DIGITS ".-_:");
+    const bool is_valid = (ldaps || strcmp(parts->lud_scheme, "ldap") == 0) && n > 0 && n <= HOST_MAX && !host[n] &&
+                          *host != '.' && !parts->lud_dn && parts->lud_port > 0 && parts->lud_port <= UINT16_MAX;
     enum ldap_transport unencrypted = plaintext ? LDAP_TRANSPORT_PLAIN : LDAP_TRANSPORT_STARTTLS;
     *s = (struct ldap_server){.url = arena_str(a, slice_str(url)),
-                              .host = arena_str(a, slice_make(host, n)),
-                              .port = (uint16_t)port,
+                              .host = arena_str(a, slice_str(host)),
+                              .port = (uint16_t)parts->lud_port,
                               .transport = ldaps ? LDAP_TRANSPORT_LDAPS : unencrypted};
-    return true;
+    ldap_free_urldesc(parts);
+    return is_valid;
 }
 
 static int servers_read(const struct reading *r)
@@ -118,7 +113,7 @@ static int servers_read(const struct reading *r)
         return err_set(r->e, ERR_INVALID, "servers: expected 1 to %d URLs", LDAP_SERVERS_MAX);
     for (; c->server_n < json_array_size(list); c->server_n++) {
         const char *url = json_string_value(json_array_get(list, c->server_n));
-        if (!url_parse(&c->arena, url, json_is_true(plaintext), &c->servers[c->server_n]))
+        if (!server_parse(&c->arena, url, json_is_true(plaintext), &c->servers[c->server_n]))
             return err_set(r->e, ERR_INVALID, "server %u: expected ldaps://HOST[:PORT] or ldap://HOST[:PORT]",
                            c->server_n + 1);
     }

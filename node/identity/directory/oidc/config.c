@@ -1,12 +1,11 @@
 #include "node/identity/directory/oidc/config.h"
 
 #include "base/json.h"
+#include "base/url.h"
 #include "node/core/cluster/sealed.h"
 #include "node/identity/directory/credential.h"
 #include "node/core/runtime/fetch.h"
 
-#include <arpa/inet.h>
-#include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -14,11 +13,6 @@
 enum { NAME_MAX_BYTES = 512 };
 
 /* ---- URLs ---- */
-
-struct origin {
-    char text[OIDC_URL_MAX + 16]; /* scheme://host:port */
-    bool https, loopback;
-};
 
 static bool is_word(const char *text, size_t max)
 {
@@ -28,50 +22,25 @@ static bool is_word(const char *text, size_t max)
     return n > 0 && n <= max && text[n] == 0;
 }
 
-static bool is_loopback(const char *host)
+static bool url_read(const char *text, struct url *url_r)
 {
-    uint8_t address[4];
-    return strcasecmp(host, "localhost") == 0 || strcmp(host, "[::1]") == 0 ||
-           (inet_pton(AF_INET, host, address) == 1 && address[0] == 127);
-}
-
-/* Uses libcurl's parser, so that the origin is the one that a request would reach. */
-static bool origin_read(const char *url, struct origin *origin_r)
-{
-    char *host = NULL;
-    char *port = NULL;
-    origin_r->https = slice_istarts(slice_str(url), SLICE_LITERAL("https://"));
-    CURLU *parsed = curl_url();
-    bool valid = parsed && is_word(url, OIDC_URL_MAX) &&
-                 (origin_r->https || slice_istarts(slice_str(url), SLICE_LITERAL("http://"))) &&
-                 curl_url_set(parsed, CURLUPART_URL, url, CURLU_DISALLOW_USER) == CURLUE_OK &&
-                 curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
-                 curl_url_get(parsed, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK;
-    if (valid) {
-        snprintf(origin_r->text, sizeof origin_r->text, "%s://%s:%s", origin_r->https ? "https" : "http", host, port);
-        origin_r->loopback = is_loopback(host);
-    }
-    curl_free(host);
-    curl_free(port);
-    curl_url_cleanup(parsed);
-    return valid;
+    return is_word(text, OIDC_URL_MAX) && !url_parse(slice_str(text), url_r, NULL);
 }
 
 static bool issuer_is_valid(const char *issuer)
 {
-    struct origin origin;
-    return origin_read(issuer, &origin) && (origin.https || origin.loopback) && !strpbrk(issuer, "?#") &&
+    struct url url;
+    return url_read(issuer, &url) && (url.is_https || url.is_loopback) && !strpbrk(issuer, "?#") &&
            !strstr(issuer, "/.well-known/");
 }
 
 bool oidc_endpoint_allowed(const char *issuer, const char *url, bool *public_only_r)
 {
-    struct origin own;
-    struct origin other;
-    if (!origin_read(issuer, &own) || !origin_read(url, &other))
+    struct url own, other;
+    if (!url_read(issuer, &own) || !url_read(url, &other))
         return false;
-    *public_only_r = strcasecmp(own.text, other.text) != 0;
-    return other.https || !*public_only_r;
+    *public_only_r = strcmp(own.origin, other.origin) != 0;
+    return other.is_https || !*public_only_r;
 }
 
 /* ---- members ---- */

@@ -1,9 +1,8 @@
 #include "node/identity/directory/oidc/hosts.h"
 
 #include "base/inside.h"
-#include "base/slice.h"
+#include "base/url.h"
 
-#include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -39,12 +38,7 @@ static bool file_search(const char *path, const char *host, char address_r[INET6
 /* The HTTP client knows localhost itself, and tries both of its addresses. */
 bool hosts_file_find(const char *path, const char *url, char address_r[INET6_ADDRSTRLEN])
 {
-    char *host = NULL;
-    CURLU *parsed = curl_url();
-    bool found = parsed && curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
-                 curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
-                 !slice_ieq(slice_str(host), SLICE_LITERAL("localhost")) && file_search(path, host, address_r);
-    curl_free(host);
-    curl_url_cleanup(parsed);
-    return found;
+    struct url parsed;
+    return !url_parse(slice_str(url), &parsed, NULL) && strcmp(parsed.host, "localhost") != 0 &&
+           file_search(path, parsed.host, address_r);
 }

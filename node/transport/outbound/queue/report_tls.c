@@ -2,6 +2,7 @@
 #include "node/transport/outbound/queue/report_day.h"
 
 #include "base/log.h"
+#include "base/url.h"
 #include "node/transport/outbound/queue/deliver/web.h"
 #include "node/core/runtime/gzip.h"
 
@@ -20,7 +21,7 @@ struct tls_sender {
     struct dns_lookup lookup;
     struct buf boxes; /* addresses and URIs of who wants it, a NUL after each */
     size_t box;       /* in boxes */
-    struct tls_report_web place;
+    struct url place;
     struct web web;
     struct buf packed; /* on its way there */
     unsigned unposted;
@@ -82,14 +83,13 @@ static void posted(struct web *w, const char *why)
         box_next(d);
 }
 
-static void post(struct tls_sender *d)
+static void post(struct tls_sender *d, const char *url)
 {
     struct deliveries *all = d->day.all->deliveries;
     buf_clear(&d->packed);
     report_pack(d, &d->packed);
     d->web = (struct web){.host = d->place.host,
-                          .path = d->place.path,
-                          .port = d->place.port,
+                          .url = url,
                           .fetch = {.post = buf_slice(&d->packed),
                                     .type = "application/tlsrpt+gzip",
                                     .ms = POST_MS,
@@ -109,19 +109,19 @@ static void box_next(struct tls_sender *d)
     }
     const char *box = (const char *)left.p;
     d->box += strlen(box) + 1;
-    if (!tls_report_web(slice_str(box), &d->place))
+    if (url_parse(slice_str(box), &d->place, NULL))
         box_deliver(d, box);
     else if (d->unposted < UNPOSTED_MAX &&
              report_bounds_take(&d->day.bounds, d->report.domain, slice_str(d->place.host)))
-        post(d);
+        post(d, box);
     else
         box_next(d);
 }
 
 static bool web_take(struct slice uri, struct buf *out)
 {
-    struct tls_report_web place;
-    bool good = tls_report_web(uri, &place);
+    struct url place;
+    bool good = !url_parse(uri, &place, NULL) && place.is_https;
     if (good)
         buf_append_slice(out, uri);
     return good;

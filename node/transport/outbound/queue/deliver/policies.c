@@ -22,6 +22,7 @@ struct policy_domain {
     struct dns_lookup lookup;
     struct web web;
     char name[DNS_NAME_MAX + 16], host[DNS_NAME_MAX + 16]; /* host: "mta-sts.NAME" */
+    char url[DNS_NAME_MAX + 64];
 };
 
 static size_t size_of(const struct policy_domain *d)
@@ -76,6 +77,7 @@ static struct policy_domain *domain_get(struct policies *all, const char *name)
     d->all = all;
     snprintf(d->name, sizeof d->name, "%s", name);
     snprintf(d->host, sizeof d->host, "mta-sts.%.*s", DNS_NAME_MAX, name);
+    snprintf(d->url, sizeof d->url, "https://%s/.well-known/mta-sts.txt", d->host);
     list_init(&d->waiting);
     list_init(&d->news);
     hash_table_put(&all->domains, slice_str(d->name), d);
@@ -163,11 +165,7 @@ static void record_got(struct dns_lookup *l, const struct dns_answer *a)
         return;
     }
     snprintf(d->next_id, sizeof d->next_id, "%.*s", (int)id.n, (const char *)id.p);
-    d->web = (struct web){.host = d->host,
-                          .path = "/.well-known/mta-sts.txt",
-                          .fetch.body_max = STS_TEXT_MAX,
-                          .got = came,
-                          .done = fetched};
+    d->web = (struct web){.host = d->host, .url = d->url, .fetch.body_max = STS_TEXT_MAX, .got = came, .done = fetched};
     web_ask(&d->web, d->all->ground, d->all->dns, d->all->http, d->all->tls);
 }
 

@@ -21,15 +21,11 @@ static void address_next(struct web *w, const char *why)
         w->done(w, why);
         return;
     }
-    struct buf url = {0};
-    buf_printf(&url, "https://%s:%u%s", w->host, w->port ? w->port : 443, w->path);
-    buf_append_byte(&url, 0);
-    w->fetch.url = (const char *)buf_slice(&url).p;
+    w->fetch.url = w->url;
     w->fetch.address = w->addresses[w->address++];
     w->fetch.public_only = !w->ground->plan.settings.private_hosts;
     w->fetch.done = fetched;
     fetch_begin(&w->fetch, w->http);
-    buf_close(&url);
 }
 
 static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)

@@ -14,9 +14,8 @@
 enum { WEB_ADDRESSES_MAX = 3 };
 
 struct web {
-    const char *host, *path;
-    unsigned port;      /* 0: 443 */
-    struct fetch fetch; /* the caller sets the body, the limits and any_status */
+    const char *url, *host; /* an HTTPS URL, and its host */
+    struct fetch fetch;     /* the caller sets the body, the limits and any_status */
     /* From the loop. got: NULL if the answer will do. done: once; why: NULL, or why there was none. */
     const char *(*got)(struct web *w, const struct fetch_response *a);
     void (*done)(struct web *w, const char *why);
