@@ -61,7 +61,7 @@ static bool is_confidential(const char *uri)
 {
     struct url url;
     return consists_of(slice_str(uri), PERCENT_UNRESERVED ":/?[]&=%+") && !url_parse(slice_str(uri), &url, NULL) &&
-           (url.is_https || url.is_loopback);
+           (url.is_https || (url.is_loopback && url.is_address));
 }
 
 static int given_parse(struct slice token, struct oauth_credentials *c, struct err_detail *e)

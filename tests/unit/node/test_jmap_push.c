@@ -32,6 +32,7 @@ static void urls(void **state)
         {"https://LocalHost./", false},
         {"https://a.localhost:1/", false},
         {"https://127.0.0.1/", false},
+        {"https://0x7f.1/", false},
         {"https://0.0.0.0/", false},
         {"https://10.1.2.3:443", false},
         {"https://172.16.0.1?a", false},

@@ -83,11 +83,12 @@ static int preset_read(const struct reading *r)
 
 /* ---- servers ---- */
 
-/* Only a host and a port. libldap would also take a DN and what follows it, any text as a host, and port 0 for the default. */
+/* Only a host and a port. libldap would also take "<URL:...>", a DN, any text as a host, and port 0 for the default. */
 static bool server_parse(struct arena *a, const char *url, bool plaintext, struct ldap_server *s)
 {
     LDAPURLDesc *parts;
-    if (!url || strpbrk(url, "?%") || fnmatch("*:0", url, FNM_LEADING_DIR) == 0 || ldap_url_parse(url, &parts) != 0)
+    if (!url || fnmatch("ldap*", url, FNM_CASEFOLD) != 0 || strpbrk(url, "?%") ||
+        fnmatch("*:0", url, FNM_LEADING_DIR) == 0 || ldap_url_parse(url, &parts) != 0)
         return false;
     const bool ldaps = strcmp(parts->lud_scheme, "ldaps") == 0;
     const char *host = parts->lud_host ? parts->lud_host : "";
