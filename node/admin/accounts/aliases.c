@@ -20,7 +20,6 @@
 #include "store/domain_place.h"
 #include "store/dormant.h"
 #include "store/everyone.h"
-#include "store/removal.h"
 #include "store/sieve.h"
 
 #include <stdio.h>

@@ -8,7 +8,6 @@
 #include "node/core/cluster/zones.h"
 #include "node/core/settings/settings.h"
 #include "node/operations/drill/record.h"
-#include "store/conditions.h"
 
 enum { SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };
 
