@@ -190,7 +190,9 @@ static enum ctl_exit no_verb(const struct options *o)
     snprintf(group, sizeof(group), "%.*s", (int)strcspn(o->name, " "), o->name);
     bool is_whole = help_group(o->name, &out), is_group = is_whole || help_group(group, &out);
     snprintf(error, sizeof(error), is_whole ? "%s requires a subcommand" : "no such command: %s", o->name);
-    if (!is_group || o->json) {
+    if (!is_group)
+        return nothing_found(o);
+    if (o->json) {
         buf_close(&out);
         return usage(o, error);
     }

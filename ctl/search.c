@@ -163,12 +163,22 @@ static void hits_write(const char *heading, const struct hits *h, size_t most, u
     }
 }
 
-static void commands_find(struct slice query, struct hits *h)
+static bool mentions_any(const char *text, struct slice query)
+{
+    while (query.n > 0)
+        if (mentions(slice_str(text), split_next(&query, ' ')))
+            return true;
+    return false;
+}
+
+/* With `by_name`, a command's name must have one of the words. */
+static void commands_find(struct slice query, bool by_name, struct hits *h)
 {
     for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
         const struct entry e = {v->name, v->summary, v->manual};
         const bool has_all_settings = strcmp(v->name, "settings list") == 0;
-        hit_add(h, &e, score(&e, has_all_settings ? "" : v->about, query));
+        if (!by_name || mentions_any(v->name, query))
+            hit_add(h, &e, score(&e, has_all_settings ? "" : v->about, query));
     }
 }
 
@@ -176,7 +186,7 @@ void search_commands(const char *query, char *hint, size_t size)
 {
     struct hits h = {0};
 
-    commands_find(slice_str(query), &h);
+    commands_find(slice_str(query), true, &h);
     for (size_t i = 0, at = 0; i < 3 && h.score[i] > h.score[0] * 3 / 4; i++, at = strlen(hint))
         (void)snprintf(hint + at, size - at, "%s mailctl %s", i == 0 ? "Did you mean:" : ", or", h.entry[i].name);
 }
@@ -189,7 +199,7 @@ void search_write(const char *text, struct buf *out)
     for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
         hit_add(&direct, &answers[i], has_synonym(answers[i].page, query));
     hits_write("Use", &direct, HITS_MAX, 0, out);
-    commands_find(query, &commands);
+    commands_find(query, false, &commands);
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         hit_add(&keys, &settings[i], score(&settings[i], "", query));
     for (const struct entry *page = pages; page < pages + sizeof pages / sizeof pages[0]; page++) {

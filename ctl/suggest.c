@@ -69,13 +69,24 @@ static const char *by_spelling(const struct options *o, const char *const *words
     return name;
 }
 
+static bool is_in(const struct admin_verb *v, const char *group)
+{
+    return strncmp(v->name, group, strlen(group)) == 0 && v->name[strlen(group)] == ' ';
+}
+
+static bool is_group(const char *word)
+{
+    for (size_t i = 0; i < admin_verb_n; i++)
+        if (is_in(&admin_verbs[i], word))
+            return true;
+    return false;
+}
+
 /* The subcommand is missing: the group's first one that takes the option, or without one a path. */
 static const char *by_argument(const char *group, const char *option)
 {
-    const size_t n = strlen(group);
     for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++)
-        if (strncmp(v->name, group, n) == 0 && v->name[n] == ' ' &&
-            (option ? option_arg(v, option) != nullptr : v->args[0].type == ADMIN_PATH))
+        if (is_in(v, group) && (option ? option_arg(v, option) != nullptr : v->args[0].type == ADMIN_PATH))
             return v->name;
     return nullptr;
 }
@@ -91,15 +102,13 @@ void suggest_command(struct options *o, const char *const *words, size_t n, cons
     while (plain < n && plain < COMMAND_WORDS_MAX && is_word(words[plain]))
         plain++;
     const char *name = by_spelling(o, words, plain);
-    const char *path = nullptr;
-    if (!name && !o->verb && plain == 1 && (n > 1 ? strchr(words[1], '/') : option)) {
-        name = by_argument(words[0], n > 1 ? nullptr : option);
-        path = name && n > 1 ? words[1] : nullptr;
-    }
+    const char *path = !name && plain == 1 && n > 1 && strchr(words[1], '/') ? words[1] : nullptr;
+    if (!name && !o->verb && (path || option))
+        name = by_argument(words[0], path ? nullptr : option);
     if (name)
         (void)snprintf(o->hint, sizeof o->hint, "Did you mean: mailctl %s%s%s", name, path ? " " : "",
                        path ? path : "");
-    else if (!o->verb && plain > 0)
+    else if (!o->verb && plain > 0 && (plain > 1 || !is_group(words[0])))
         search_commands(plain > 1 ? o->name : words[0], o->hint, sizeof o->hint);
 }
 

@@ -7,6 +7,7 @@ from support import s3_memory
 from support.builds import previous_release
 from support.cluster import check, wait_for
 from support.mailctl import ask
+from support.restore import key_save
 from support.upgrading import previous_cluster, upgrade
 
 
@@ -35,7 +36,7 @@ def run(t):
     cluster = previous_cluster(t, nodes=1)
     node = cluster.nodes[0]
     node.ctl("settings", "set", "backup.every_hours", "0")
-    node.ctl("backup", "run", t.folder("nightly"), "--key-to", os.path.join(t.dir, "storage.key"))
+    key_save(node)
     with s3_memory.endpoint() as url:
         tour(t, node, t.build, url, "before")
         t.say("today's mailctl works with the previous maild")

@@ -50,8 +50,8 @@ def hidden_directory(t, node):
         t.skip("hidden directories", "mount namespaces are not available")
         return
     mailctl = [os.path.join(t.build, "mailctl"), "--socket", node.admin]
-    for words in ["backup", top], ["backup", top + "/new"], ["backup", "verify", top], ["backup", "list", top], ["restore", top]:
-        r = subprocess.run([*isolated, "sh", "-c", 'mount -t tmpfs tmpfs "$0" && exec "$@"', top, *mailctl, *words],
+    for words in ["run", top], ["run", top + "/new"], ["verify", top], ["list", top], ["restore", top, "--yes"]:
+        r = subprocess.run([*isolated, "sh", "-c", 'mount -t tmpfs tmpfs "$0" && exec "$@"', top, *mailctl, "backup", *words],
                            capture_output=True, text=True)
         check(r.returncode == REFUSED and "same directory" in r.stderr and "ReadWritePaths" in r.stderr, f"{words}: {r}")
     check(not os.listdir(top), "a refused backup left files behind")
