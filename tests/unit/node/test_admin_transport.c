@@ -290,7 +290,7 @@ static void call_outlives_its_client(void **state)
     assert_int_equal(kept_freed, 2);
     admin_ok(c, json_object());
     expect(&r.events, "progress {\"done\":1}\n");
-    expect_audit("ann: restore\n");
+    expect_audit("ann: backup restore\n");
 }
 
 static void stream_is_handed_over_if_the_transport_has_one(void **state)

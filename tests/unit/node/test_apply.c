@@ -192,7 +192,6 @@ static void test_wrong(void **state)
         {"{\"user\": \"a@x.org\", \"quota\": -7}",
          "file:1: a@x.org: quota: expected a size such as \"10G\" or \"500M\", or 0 for no limit\n"},
         {"{\"alias\": \"a@x.org\"}", "file:1: a@x.org: \"targets\" is missing\n"},
-        {"{\"alias\": \"i@x.org\", \"targets\": []}", "file:1: i@x.org: an alias must have 1 to 1000 targets\n"},
         {"{\"user\": \"a@x.org\"}\n{\"alias\": \"A@x.org\", \"targets\": \"b@x.org\"}",
          "file:2: a@x.org is already declared on line 1\n"},
         {"{\"user\": \"a@y.org\"}",
@@ -237,6 +236,9 @@ static void test_wrong(void **state)
         assert_false(a->planned);
         apply_free(a);
     }
+    struct apply *emptied = planned(&f, "{\"alias\": \"i@x.org\", \"targets\": []}", false, -1);
+    expect(&emptied->errors, ""); /* a removal can leave an alias so, and an export then has it */
+    apply_free(emptied);
     fx_close(&f);
 }
 
