@@ -55,14 +55,14 @@ static unsigned name_likeness(const char *name, const char *const *words, size_t
     return sum;
 }
 
-/* Leading words may be too many, unless they are a command. */
+/* A word too many may precede a command of two words. */
 static const char *by_spelling(const struct options *o, const char *const *words, size_t n)
 {
     const char *name = nullptr;
     unsigned best = o->verb ? name_likeness(o->verb->name, words, n) : 0;
-    for (size_t from = 0; from < (o->verb ? 1 : n); from++)
+    for (size_t from = 0; from <= (!o->verb && n > 2); from++)
         for (const struct admin_verb *v = admin_verbs; v < admin_verbs + admin_verb_n; v++) {
-            const unsigned points = name_likeness(v->name, words + from, n - from);
+            const unsigned points = from && !strchr(v->name, ' ') ? 0 : name_likeness(v->name, words + from, n - from);
             name = points > best ? v->name : name;
             best = points > best ? points : best;
         }

@@ -97,12 +97,12 @@ def crossings(t, cluster, folder):
         u.ctl("user erase", "--yes")
         interrupt(node, folder, u.address)
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        pool.submit(node.ctl, "backup", "restore", folder, ok=False)
+        pool.submit(node.ctl, "backup", "restore", "--yes", folder, ok=False)
         wait_for(lambda: shown(node, min(u.address for u in users)), 120, "no user is restored", every=0.01)
         node.kill()
     node.start()
     cluster.wait_well()
-    missing = outcome(node, "backup", "restore", folder).get("incomplete", [])  # unless the first run has re-created the users on hold
+    missing = outcome(node, "backup", "restore", "--yes", folder).get("incomplete", [])  # unless the first run has re-created the users on hold
     check(all("on legal hold" in sentence for sentence in missing), missing)
     for u, expected in zip(users, standings):
         check(standing(u) == expected, f"{u.events}: restored as {standing(u)}, and was {expected}")

@@ -189,7 +189,7 @@ def deleted_and_restored(t, cluster, folder, before):
     check(len(shared) == 3 and not shares(), f"shared before a user was removed: {shared}, and after: {shares()}")
 
     def back(*words):
-        return json.loads(node.ctl("backup", "restore", folder, "--json", *words).stdout)
+        return json.loads(node.ctl("backup", "restore", "--yes", folder, "--json", *words).stdout)
 
     one = back("--user", user, "--message", "<work-3@here>", "--to", "Found")
     check(one["restored"] == 1, f"one message: {one}")

@@ -19,7 +19,6 @@ def tour(t, node, build, url, invited):
         check(r.returncode == 0, r)
         return json.loads(r.stdout)
     check(ctl("node", "add", invited, "127.0.0.1:1")["token"], "no token")
-    ctl("node", "readdress", invited, "127.0.0.1:2")
     check(invited in [m["name"] for m in ctl("node", "list")["members"]], "the invitation is not listed")
     ctl("node", "remove", invited, "--yes")
     ctl("backup", *(["run"] if build == t.build else []), t.folder("nightly"))

@@ -166,8 +166,8 @@ class Scenario:
         wait_problem(self.a, "domain-copy-kept")
         check(owner(self.a)["purge_ms"] is None, "the copy has a purge time")
 
-        raises("no retained copy", self.b.ctl, "backup", "restore", *early, "--retained-domain", DOMAIN)
-        merge = "backup", "restore", *backup_point(self.a, early[0]), "--retained-domain", DOMAIN.upper()
+        raises("no retained copy", self.b.ctl, "backup", "restore", "--yes", *early, "--retained-domain", DOMAIN)
+        merge = "backup", "restore", "--yes", *backup_point(self.a, early[0]), "--retained-domain", DOMAIN.upper()
         raises("at its owner", self.a.ctl, *merge)
         self.unmerged_is({"messages": 1, "items": 1}, *merge, "--since", time.strftime("%Y-%m-%d", time.gmtime(time.time() + 86400)))
         for selection in ("--mailbox", "Trash"), ("--until", "2001-01-01"):

@@ -23,7 +23,7 @@ def expect(node, user, wanted, when):
 
 
 def restore(node, folder, *words):
-    return json.loads(node.ctl("backup", "restore", folder, "--json", *words).stdout)
+    return json.loads(node.ctl("backup", "restore", "--yes", folder, "--json", *words).stdout)
 
 
 def add_again(node, user):
@@ -134,7 +134,7 @@ def reused_address(node, folder, reused, aliased, removed):
     node.ctl("user", "erase", removed, "--yes")
 
     for run in "first", "second":  # the second run recognizes the account that the first one re-created
-        r = node.ctl("backup", "restore", folder, "--json", ok=False)
+        r = node.ctl("backup", "restore", "--yes", folder, "--json", ok=False)
         said = json.loads(r.stdout)
         notes = " ".join(said["notes"])
         check(r.returncode == 1 and said["skipped_users"] == 2 and reused in notes and aliased in notes, f"{run} restore of all: {said}")
@@ -172,7 +172,7 @@ def full_users(node, folder):
         c = Imap(node, user)
         expunge(c, "INBOX")
         c.logout()
-    r = node.ctl("backup", "restore", folder, "--json", ok=False)
+    r = node.ctl("backup", "restore", "--yes", folder, "--json", ok=False)
     said = json.loads(r.stdout)
     check(r.returncode == 1 and said["over_quota_users"] == 1 and any(full in note for note in said["notes"]), r)
     expect(node, later, {"INBOX": 3}, "after a user who is over quota")
