@@ -28,7 +28,8 @@ def run(t: Any) -> None:
     new = t.cluster(nodes=1).nodes[0]
     user_add(old, OLD_USER)
     user_add(new, NEW_USER)
-    new.ctl("pair", "accept", "old", text=invite(old.cluster, "new") + "\n")
+    token = invite(old.cluster, "new", "--advertise", f"127.0.0.1:{old.port['peer']}")
+    new.ctl("pair", "accept", "old", text=token + "\n")
 
     check("old is too old" in wait_problem(new, "pair-too-old")[0], "the problem does not name the cluster")
     wait_route(new.cluster, "old.example", "old")
