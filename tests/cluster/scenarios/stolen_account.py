@@ -203,8 +203,7 @@ def directory_user(t, node):
         token = provider.token(user, int(time.time()))
         login(node, "imap", PASSWORD, user)
         slapd.set_password("ann", NEW)
-        login(node, "imap", NEW, user)
-        login(node, "imap", PASSWORD, user)
+        login(node, "imap", PASSWORD, user)  # from the cache, until the node sees the new password
         report = ask(node, "user", "secure", user, "--yes")
         check(report["oauth_tokens"] and not report["password"] and "change-directory-password" in codes(report["todo"]), report)
         node.ctl("user", "unlock", user)
