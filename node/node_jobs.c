@@ -55,9 +55,6 @@
 #include "node/transfer/migration/runner.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/transport/outbound/queue/queue.h"
-#include "store/attributes.h"
-#include "store/audit.h"
-#include "store/dav.h"
 #include "node/operations/maintenance/email_indexes.h"
 
 static void tell(void *arg, uint64_t member, struct slice bytes)

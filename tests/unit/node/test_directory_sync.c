@@ -374,12 +374,13 @@ static void tokens_do_not_follow_an_address(void **state)
     struct rig *r = *state;
     synced(r, "1 a; 2 b; 3 c; 4 d");
     int64_t created = account(r, 4).created_ms / 1000;
-    int64_t before = clock_wall_ms() / 1000;
+    r->f.time_ms = clock_wall_ms(); /* apply dates the release of an address, and the sync dates the rename */
+    int64_t before = r->f.time_ms / 1000;
     synced(r, "1 b; 2 a; 5 c; 4 d");
-    assert_true(covers_token(r, 4, created - TENURE_CLOCK_SKEW_S));
-    assert_false(covers_token(r, 4, created - TENURE_CLOCK_SKEW_S - 1));
+    assert_true(covers_token(r, 4, created - TENURE_BACKDATING_S - TENURE_CLOCK_SKEW_S));
+    assert_false(covers_token(r, 4, created - TENURE_BACKDATING_S - TENURE_CLOCK_SKEW_S - 1));
     for (uint64_t id = 1; id <= 5; id++) {
-        assert_true(id == 4 || !covers_token(r, id, before));
+        assert_int_equal(covers_token(r, id, before), id == 3 || id == 4); /* nobody else has had their addresses */
         assert_true(covers_token(r, id, UINT32_MAX));
     }
 }
