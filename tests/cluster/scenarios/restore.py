@@ -232,7 +232,8 @@ def by_source(cluster, folder):
         for problem in (client.refused("backup restore", user=ann, source=source), client.refused("backup list", source=source)):
             check(problem.status == 404 and "has written no backup" in problem.detail, problem)
     for words in {}, {"folder": folder}, {"source": folder, "into_new_account": True}:
-        check(api.refused("backup restore", user=ann, **words).status == 400, f"the API restores with {words}")
+        problem = api.refused("backup restore", user=ann, **words)
+        check(problem.code == "invalid", f"the API restores with {words}: {problem}")
     for words in [folder, "--user", ann], ["--user", ann, "--into-new-account"], ["--yes"]:
         check(node.ctl("backup", "restore", "--source", folder, *words, ok=False).returncode == 2, f"--source with {words}")
     result = api.call("backup restore", user=ann, source=folder, mailbox="Projects")
