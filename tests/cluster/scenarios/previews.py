@@ -98,13 +98,16 @@ def refusals(t, node, ann, bob, held):
             "user totp policy nowhere.example all", f"user app-password policy {nobody} required", f"share create {ann} {bob}",
             f"domain rename {DOMAIN} example.org", "domain alias remove nowhere.example", "domain suspend nowhere.example",
             "domain limit nowhere.example --quota 5G", f"domain move {DOMAIN} --to nowhere", f"directory remove {DOMAIN}",
-            f"directory sync {DOMAIN}", f"directory set {DOMAIN} --base dc=example", f"oidc remove {DOMAIN}",
+            f"directory set {DOMAIN} --base dc=example", f"oidc remove {DOMAIN}",
             f"oidc set {DOMAIN} --audience mail", f"role grant {nobody} helpdesk --domain example.org", f"role revoke {ann}",
-            "token remove nothing", f"expire remove {ann} Trash", f"expire set {nobody} INBOX 5", "expire run --domain nowhere.example",
+            "token remove nothing", f"expire remove {ann} Trash", f"expire set {nobody} INBOX 5",
             "queue cancel", "settings set trace.days many", "settings set nothing 1", "settings remove trace.days 1", "cluster drill"):
         refusal = partly(node, *command.split(), "--preview")["refusal"]
         real = node.ctl(*command.split(), "--yes", "--json", ok=False)
         check(real.returncode and json.loads(real.stderr)["error"] == refusal, f"{command}: the preview says {refusal!r}: {real}")
+    for command in f"directory sync {DOMAIN}", "expire run --domain nowhere.example":  # their preview is a whole dry run
+        preview, dry_run, real = (node.ctl(*command.split(), word, "--json", ok=False) for word in ("--preview", "--dry-run", "--yes"))
+        check(real.returncode and all((r.returncode, r.stderr) == (real.returncode, real.stderr) for r in (preview, dry_run)), preview)
     r = node.ctl("user", "remove", held, "--preview", ok=False)
     check(r.returncode == 1 and "would be refused" in r.stderr and "legal hold" in r.stderr, r)
     api = Api.with_token(node, strict=True)
