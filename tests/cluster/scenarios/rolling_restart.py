@@ -99,6 +99,12 @@ def worse_certificate(cluster):
     reload_until("config-invalid", True)
     check("worse than the certificate in use" in ask(first, "cluster restart", FAILED)["error"], "a restart takes the expired file")
     check("might not come back" in last.ctl("node", "turn", "take", ok=False).stderr, "a reboot would take the expired file")
+    with open(usual["certificate"]) as good, open(f"{last.dir}/indented.pem", "w") as bad:
+        pem = good.read()
+        bad.write(pem + "".join("  " + line for line in pem.splitlines(True)))
+    last.configure("tls", certificate=bad.name, key=usual["key"])
+    run = ask(first, "cluster restart", FAILED)
+    check(re.match(f"{last.name} has a configuration.*indented.pem: a -----BEGIN line is indented", run["error"]), run)
     last.configure("tls", **usual)
     reload_until("config-invalid", False)
     cluster.wait_well()
