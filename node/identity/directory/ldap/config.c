@@ -94,7 +94,8 @@ static bool server_parse(struct arena *a, const char *url, bool plaintext, struc
     const char *host = parts->lud_host ? parts->lud_host : "";
     const size_t n = strspn(host, LETTERS DIGITS ".-_:");
     const bool is_valid = (ldaps || strcmp(parts->lud_scheme, "ldap") == 0) && n > 0 && n <= HOST_MAX && !host[n] &&
-                          *host != '.' && !parts->lud_dn && parts->lud_port > 0 && parts->lud_port <= UINT16_MAX;
+                          *host != '.' && !(parts->lud_dn && *parts->lud_dn) && parts->lud_port > 0 &&
+                          parts->lud_port <= UINT16_MAX;
     enum ldap_transport unencrypted = plaintext ? LDAP_TRANSPORT_PLAIN : LDAP_TRANSPORT_STARTTLS;
     *s = (struct ldap_server){.url = arena_str(a, slice_str(url)),
                               .host = arena_str(a, slice_str(host)),
