@@ -43,9 +43,9 @@ def change(client):
 
 
 def private_addresses(ann, private):
-    for host in "127.0.0.1", "10.0.0.1", "localhost":
+    for host in "127.0.0.1", "10.0.0.1", "localhost", "2130706433":
         same(create(ann, f"https://{host}/").get("properties"), ["url"], host)
-    hosts = "loopback.example", "private.example", "2130706433", NEAR
+    hosts = "loopback.example", "private.example", NEAR
     for host in hosts:
         check("id" in create(ann, f"https://{host}/"), f"{host} is refused before it is resolved")
     wait_for(lambda: ann.node.log_text().count("jmap push failed") >= len(hosts), 90, lambda: ann.node.log_tail())

@@ -33,8 +33,8 @@ static int setup(void **state)
         "head -n -2 chain >chain.cut; head -c -4 leaf >leaf.cut; head -n 2 key >key.cut",
         "cat leaf leaf.der >plus-der; cat leaf leaf.utf16 >plus-utf16; cat leaf p7b >plus-p7b",
         "mkdir hashed unhashed; cp ca hashed/ca.pem; cp ca unhashed/ca.pem; openssl rehash hashed",
-        "(cat leaf; echo; echo 'From -----BEGIN CERTIFICATE----- on:'; cat ca) >with-prose; sed 's/$/ /' chain "
-        ">trailing",
+        "(cat leaf; echo; echo 'From -----BEGIN CERTIFICATE----- on:'; cat ca) >with-prose",
+        "sed 's/$/ /' chain >trailing",
         "(cat chain; sed 's/^/# /' ca) >commented; cat leaf.windows ca.windows key.windows >all.windows",
         "(cat leaf; sed 's/^/  /' ca) >ca-indented; (cat leaf; echo; cat ca.windows) >late-bom",
         "sed 's/^/\t/' key >key.indented",
