@@ -1,4 +1,4 @@
-"""The life of the full-text index with cold mail: moves, new nodes, corruption, a rebuild from the bucket, a removed user."""
+"""The life of the full-text index with cold mail: moves, new nodes, corruption, a rebuild from the bucket, a removed user, an upgrade."""
 import contextlib
 import json
 import os
@@ -9,15 +9,15 @@ from support import s3
 from support.cluster import check, wait_for
 from support.mail import Imap, ImapNo
 from support.members import join
+from support.upgrading import in_format_of
 
 COUNT = 80
 
 
 class World:
-    def __init__(self, t):
-        self.bucket = s3.start(t).bucket("mail")
-        self.cluster = t.cluster(nodes=1, settings=["store.snapshot_threshold=16", "store.snapshot_trailing=16"])
-        self.first, (self.user, filler) = self.cluster.nodes[0], self.cluster.add_users(2)
+    def __init__(self, cluster, bucket):
+        self.cluster, self.bucket = cluster, bucket
+        self.first, (self.user, filler) = cluster.nodes[0], cluster.add_users(2, "cold.example")
         with contextlib.closing(Imap(self.first, self.user)) as imap:
             for n in range(COUNT):
                 imap.append("INBOX", f"Subject: {n}\r\nContent-Type: text/html; charset=utf-8\r\n\r\n"
@@ -34,6 +34,8 @@ class World:
         self.first.ctl("settings", "set", "storage.local_mb", "1")
         s3.storage_set(self.first, self.bucket)
         wait_for(lambda: s3.storage_status(self.first)["cold_bodies"] > COUNT, 120, "the mail does not move to the bucket")
+
+    def grow(self):
         self.cluster.machines_add(2)
         self.joined = self.cluster.nodes[1:]
         for node in self.joined:
@@ -112,8 +114,35 @@ def cold_index_failure_is_listed(w):
     check(node.metric('merlion_job_failures_total{name="cold-index"}') > 0, "the failure is not counted")
 
 
+def rebuilt_after_upgrade(t, bucket, version):
+    """The indexes of that release's format are replaced. Results are right meanwhile, and then need no bucket."""
+    def subjects():
+        with contextlib.closing(Imap(node, w.user)) as imap, contextlib.suppress(ImapNo):
+            imap.select("Filed", "EXAMINE")
+            return [r[1] for r in imap.do("FETCH 1:* BODY.PEEK[HEADER.FIELDS (Subject)]")]
+
+    def is_right():
+        return w.search(node) == w.search(node, "65550107") == [8] and subjects() == before
+
+    def is_right_without_bucket():
+        with bucket.proxy.fault("down"):
+            return is_right()
+    with in_format_of(t, version) as node:
+        w = World(node.cluster, bucket)
+        before = subjects()
+    check(len(before) == COUNT and is_right(), f"wrong results right after the upgrade from {version}")
+    wait_for(is_right_without_bucket, 120, f"the indexes of {version} are not rebuilt", every=2)
+    wait_for(lambda: not [path for old in ("cold-index/search", "texts/0*") for path in Path(node.data).glob(old)], 60, "old files stay")
+    node.stop()
+
+
 def run(t):
-    w = World(t)
+    server = s3.start(t)
+    for version in ["0.5.0"] if t.quick else ["0.5.0", "0.6.0", "0.7.0"]:
+        rebuilt_after_upgrade(t, server.bucket("mail-" + version.replace(".", "-")), version)
+        t.say(f"the indexes of {version} are rebuilt")
+    w = World(t.cluster(nodes=1, settings=["store.snapshot_threshold=16", "store.snapshot_trailing=16"]), server.bucket("mail"))
+    w.grow()
     for step in new_nodes_copy, corruption_is_repaired, bucket_is_read_once, removed_user_leaves, cold_index_failure_is_listed:
         step(w)
         t.say(step.__name__.replace("_", " "))

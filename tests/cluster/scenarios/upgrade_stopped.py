@@ -5,16 +5,18 @@ import contextlib
 import json
 import os
 import random
+import re
 import runpy
 import shutil
 import socket
 import types
+import urllib.request
 from pathlib import Path
 
 from support.builds import EVERY_FORMAT, Build, release
 from support.cluster import TOP, check, devcluster, wait_for
-from support.health import holds_for
-from support.mailctl import ask, queue
+from support.health import holds_for, problems
+from support.mailctl import ask, fails, queue
 from support.state_corruption import no_disk_is_blamed
 from support.three_nodes import ROUTE, addresses_take, compare, machines, peer, smarthost
 from support.upgrading import unpacked
@@ -22,6 +24,7 @@ from support.upgrading import unpacked
 shim = types.SimpleNamespace(**runpy.run_path(os.path.join(TOP, "tests", "fault", "faults", "control.py")))
 
 ARCHIVE, OLD_FORMAT = "three-nodes/0.5.0", 4
+LOCAL_JOBS = {"watchdog", "parser-probe", "checker"}  # they change nothing, and run before a node is a member
 STEPS = {  # in the order of the upgrade
     "while it opens the log": {"at": 2, "path": "/raft/"},
     "during the election": {"at": 1, "calls": ["write"], "path": "/raft/metadata", "action": "after"},
@@ -96,23 +99,29 @@ def greets(node, service):
     return False
 
 
-def only_replicate(site, nodes, cause):
-    """They have a quorum, but wait for another member and say why."""
+def jobs_that_ran(node):
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.port['http']}/metrics", timeout=10) as response:
+        return set(re.findall(r'(?m)^merlion_job_runs_total{name="(.*?)"} [1-9]', response.read().decode()))
+
+
+def only_replicate(nodes, awaited):
+    """They have a quorum, but wait for another member and say so."""
     for node in nodes:
-        wait_for(lambda: cause in node.ctl("status", ok=False).stdout + node.ctl("status", ok=False).stderr, 30,
-                 lambda: f"{node.name} does not say {cause!r}: {node.ctl('status', ok=False)}", every=0.3)
+        wait_for(lambda: f"waits for {awaited}:" in ask(node, "upgrade")["waiting"], 30, lambda: ask(node, "upgrade"), every=0.3)
     holds_for(lambda: not any(node.ready() or node.read_ready() for node in nodes), 2, "a node is ready with the old format")
     for node in nodes:
-        check(not [service for service, *_ in devcluster.LISTENERS if greets(node, service)], f"{node.name} accepts clients with the old format")
+        check(not [service for service, *_ in devcluster.LISTENERS if greets(node, service)], f"{node.name} accepts clients")
+        check({"watchdog"} <= jobs_that_ran(node) <= LOCAL_JOBS, f"{node.name} runs jobs: {jobs_that_ran(node)}")
         check(stored_format(node) == OLD_FORMAT, f"{node.name} has changed its format without the other member")
-        check(node.ctl("domain", "add", "early.example", ok=False).returncode, f"{node.name} accepts a change with the old format")
+        check("upgrade-waiting" in dict(problems(node)), f"{node.name} has the problems {problems(node)}")
+        fails(node, "not in service yet", "domain", "add", "early.example")
 
 
 def late_node(site):
     first, second, late = site.nodes
     first.start()
     second.start()
-    only_replicate(site, [first, second], late.name)
+    only_replicate([first, second], f"{late.name} (unreachable)")
     check(not site.arrived(), "the queue runs with the old format")
     site.open_whole(site.nodes)
     first.ctl("queue", "release", "--all")
@@ -130,7 +139,7 @@ def member_too_old(site):
     site.cluster.env.update(old.env)
     third.start()
     del site.cluster.env["MERLION_LAUNCHER"]
-    only_replicate(site, [first, second], old.version)
+    only_replicate([first, second], f"{third.name} (runs {old.version})")
     third.stop()
     site.open_whole()
 
