@@ -166,8 +166,8 @@ def backup_restores(cluster, folder, was, version):
     restore(cluster, node, folder)
     node.start()
     wait_for(node.ready, 60, f"the restored backup of {version} does not serve")
-    formats = upgrade(node)
-    check(formats["format"] == formats["newest"], f"the restored backup of {version} has {formats}")
+    patience_s = 30 if version == PREVIOUS else 0  # a node may serve with that format, so it does not wait for the next
+    wait_for(lambda: upgrade(node)["format"] == upgrade(node)["newest"], patience_s, lambda: f"the backup of {version}: {upgrade(node)}")
     same_contents(node, was, f"the restored backup of {version}", renewed=True)
     cluster.verify()
 

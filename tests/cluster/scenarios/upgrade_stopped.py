@@ -76,6 +76,7 @@ class Site:
         for node in self.nodes:
             node.start()
         wait_for(lambda: all(node.ready() for node in self.nodes), 60, "the upgraded nodes do not serve")
+        self.nodes[0].ctl("node", "remove", "node4", "--yes")  # the archive has an unused invitation
         self.cluster.wait_well()
         for node in self.nodes:
             formats = ask(node, "upgrade")
