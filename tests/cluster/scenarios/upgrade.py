@@ -2,6 +2,7 @@
 
 The scenario "upgrade-stopped" upgrades three nodes of an older release."""
 import base64
+import concurrent.futures
 import contextlib
 import copy
 import glob
@@ -172,31 +173,35 @@ def backup_restores(cluster, folder, was, version):
     cluster.verify()
 
 
+def release_lives_on(t, version):
+    """What a node of that release left behind: this build has the same users, mail, UIDs, flags and secrets, and reads its backup."""
+    folder = unpacked(t, version)
+    was, old_backup = json.loads(pathlib.Path(folder, "was.json").read_text()), os.path.join(folder, "backup")
+    cluster = t.woken(folder)
+    node, user = cluster.nodes[0], was["users"][0]
+    wait_for(node.ready, 60, f"a node of {version} does not serve")
+    formats = upgrade(node)
+    check(formats["newest"] - formats["format"] == (version == PREVIOUS), f"a node of {version} serves with {formats}")
+    same_contents(node, was, f"a node of {version}")
+    asks_before_locking(node, user)
+    if version == PREVIOUS:
+        finalize(cluster)
+        same_contents(node, was, f"a finalized node of {version}")
+    said = verify(node, old_backup)
+    check(said["damaged"] == 0 and said["lost"] == 0, f"a backup of {version}: {said}")
+    node.ctl("backup", "restore", old_backup, "--user", user, "--to", "Restored")
+    backup_continues(node, shutil.copytree(old_backup, os.path.join(folder, "continued")))
+    no_disk_is_blamed(node, f"an upgrade from {version}")
+    backup_restores(cluster, old_backup, was, version)
+    node.stop()
+    t.say(f"a node of {version} lives on: {sum(len(box[1]) for boxes in was['mail'].values() for box in boxes.values())} messages, and its backup")
+
+
 def releases_live_on(t):
-    """What nodes of earlier releases left behind: this build has the same users, mail, UIDs, flags and secrets, and reads their backups."""
     versions = sorted(path.name.removesuffix(".tar.xz") for path in pathlib.Path(RELEASES).glob("*.tar.xz"))
     check(PREVIOUS in versions, f"tests/cluster/releases has only {versions}")
-    for version in versions:
-        folder = unpacked(t, version)
-        was, old_backup = json.loads(pathlib.Path(folder, "was.json").read_text()), os.path.join(folder, "backup")
-        cluster = t.woken(folder)
-        node, user = cluster.nodes[0], was["users"][0]
-        wait_for(node.ready, 60, f"a node of {version} does not serve")
-        formats = upgrade(node)
-        check(formats["newest"] - formats["format"] == (version == PREVIOUS), f"a node of {version} serves with {formats}")
-        same_contents(node, was, f"a node of {version}")
-        asks_before_locking(node, user)
-        if version == PREVIOUS:
-            finalize(cluster)
-            same_contents(node, was, f"a finalized node of {version}")
-        said = verify(node, old_backup)
-        check(said["damaged"] == 0 and said["lost"] == 0, f"a backup of {version}: {said}")
-        node.ctl("backup", "restore", old_backup, "--user", user, "--to", "Restored")
-        backup_continues(node, shutil.copytree(old_backup, os.path.join(folder, "continued")))
-        no_disk_is_blamed(node, f"an upgrade from {version}")
-        backup_restores(cluster, old_backup, was, version)
-        node.stop()
-        t.say(f"a node of {version} lives on: {sum(len(box[1]) for boxes in was['mail'].values() for box in boxes.values())} messages, and its backup")
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda version: release_lives_on(t, version), versions))
 
 
 def stored_in_format_2(t):

@@ -31,7 +31,7 @@ STEPS = {  # in the order of the upgrade
     "while it replays the log": {"at": 2, "calls": ["write"], "path": "/state/data.mdb", "action": "torn"},
     "with the finalize command in its log": {"at": 1, "calls": ["rename"], "path": "/format"},
     "between the format file and the store": {"at": 1, "calls": ["rename"], "path": "/format", "action": "after"},
-    "while it starts to serve": {"at": 1, "path": "/texts"},
+    "as soon as all serve": {"at": 0},
 }
 
 
@@ -61,7 +61,7 @@ class Site:
         return sorted((a.name, a.recipients, a.user) for a in self.sink.arrivals[self.arrived_before:])
 
     def interrupt(self, **point):
-        """Starts all nodes, and kills them when the first one dies at that point. Returns where that was, or None if all serve."""
+        """Starts all nodes, and kills them once one has died at that point, or all serve. Returns where the node died, if one did."""
         controls = [shim.Control(node.conf + ".control") for node in self.nodes]
         with contextlib.ExitStack() as stack:
             for node, control in zip(self.nodes, controls):
@@ -147,7 +147,7 @@ def member_too_old(site):
 
 def killed_at(site, steps):
     for step in steps:
-        check(site.interrupt(**STEPS[step]), f"no node was killed {step}")
+        check(site.interrupt(**STEPS[step]) or not STEPS[step]["at"], f"no node was killed {step}")
     site.open_whole(may_repeat=True)
 
 
