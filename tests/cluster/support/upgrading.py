@@ -31,7 +31,7 @@ def in_format_of(t, version):
     """Yields the node of that release's archive, to store more in its format: inside the block, maild and mailctl are those of
     EVERY_FORMAT. The node then restarts with today's build, which finalizes a format below 7 by itself."""
     programs = release(*EVERY_FORMAT)
-    cluster = t.woken(unpacked(t, version), Build(os.path.join(programs, "maild")).env)
+    cluster = t.woken(unpacked(t, version, f"in-format-of-{version}"), Build(os.path.join(programs, "maild")).env)
     cluster.build = programs
     cluster.wait_well()
     yield cluster.nodes[0]
