@@ -470,7 +470,7 @@ static void test_error_after_many_warnings(void **state)
     struct err_detail e = {{0}};
     buf_append_str(&text, MINIMAL);
     for (unsigned i = 0; i < 2 * CONFIG_PROBLEMS_MAX; i++)
-        buf_append_str(&text, "voters = 3\n");
+        buf_append_str(&text, "[unknown]\n");
     buf_append_str(&text, "nonsense\n");
     assert_int_equal(load_bytes((const char *)buf_slice(&text).p, buf_len(&text), &c, &e), ERR_INVALID);
     assert_non_null(strstr(e.text, ":106: syntax error"));

@@ -211,7 +211,7 @@ static void tables_of_numbers_are_not_scanned_in_vain(void **state)
     assert_true(count(FTS_BODY, "90417733") == 1 && count(FTS_BODY, "nv") == 1);
 }
 
-/* Gives each shard the FTS5 table of 0.7.0, whose tokenizer no longer exists, in place of its lists and pairs. */
+/* Gives the first shards the FTS5 table of 0.7.0, whose tokenizer no longer exists, in place of its lists and pairs. */
 static void shards_make_old(int shards)
 {
     for (int id = 1; id <= shards; id++)
@@ -221,9 +221,10 @@ static void shards_make_old(int shards)
             "INSERT INTO postings%d(rowid, text) VALUES(1, 'leftover')",
             id, id);
     fts_exec(f,
-             "UPDATE shards SET finished = finished & ~%d; DELETE FROM blobs WHERE id %% %d >= %d;"
+             "UPDATE shards SET finished = finished & ~%d WHERE id <= %d;"
+             "DELETE FROM blobs WHERE id %% %d >= %d AND id < %d;"
              "PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, '=ascii', '=merlion')",
-             SHARD_HAS_LISTS, SHARD_BLOBS, BLOB_PAIRS);
+             SHARD_HAS_LISTS, shards, SHARD_BLOBS, BLOB_PAIRS, (shards + 1) * SHARD_BLOBS);
     assert_true(f->error == 0 && file_has(SLICE_LITERAL("leftover")));
 }
 

@@ -324,12 +324,12 @@ static void test_words_leave_within_a_week(void **state)
 {
     struct bench *b = *state;
     fx_keep_days(&b->fx, 0);
-    fill(b, 0, 600);
+    fill(b, 0, 1100);
     assert_int_equal(fx_expunge(&b->fx, b->inbox, "8", true), 0);
     fx_upkeep(&b->fx);
     for (unsigned day = 1; day <= 7; day++) {
         index_run(b);
-        assert_true(indexed(b) == 599 && needs_purge(b) == (day < 7));
+        assert_true(indexed(b) == 1099 && needs_purge(b) == (day < 7));
     }
 }
 
@@ -368,13 +368,13 @@ static void test_shrinks_while_paused(void **state)
 {
     struct bench *b = *state;
     fx_keep_days(&b->fx, 0);
-    fill(b, 0, 600);
+    fill(b, 0, 1100);
     const uint64_t before = b->services.texts_bytes;
     indexer_restart(b, disk_space_without_bodies(b->fx.dir, 0).free * 5 / 8);
-    for (unsigned done = 0; done < 600; done += STORE_STEP)
-        assert_int_equal(fx_expunge(&b->fx, b->inbox, "11:600", true), 0);
+    for (unsigned done = 0; done < 1100; done += STORE_STEP)
+        assert_int_equal(fx_expunge(&b->fx, b->inbox, "11:1100", true), 0);
     fx_upkeep(&b->fx);
-    fill(b, 600, 700);
+    fill(b, 1100, 1200);
     assert_int_equal(indexed(b), 10);
     assert_true(b->services.texts_bytes < before);
     indexer_restart(b, 0);
