@@ -94,7 +94,8 @@ int remote_options_prepare(struct options *o, struct err_detail *e)
         return 0;
     if (server_url_parse(o->server, &url, e))
         return ERR_INVALID;
-    if (!admin_route_find(verb) && !remote_steps_find(verb))
+    const bool has_path = o->verb->args[0].type == ADMIN_PATH && json_object_get(o->args, o->verb->args[0].name);
+    if (has_path || (!admin_route_find(verb) && !remote_steps_find(verb)))
         return err_set(e, ERR_DENIED, "this command is not available with --server: run it on a node, as root");
     return token_load(o, e);
 }

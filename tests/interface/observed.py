@@ -357,7 +357,8 @@ def second_factor(s):
 def mail(s, node):
     with smtplib.LMTP("127.0.0.1", node.port["lmtp"], "client.example", timeout=TIMEOUT_S) as lmtp:
         lmtp.sendmail(BOB, [ANN], MESSAGE)
-    for line in (f"mailbox list {ANN}", f"mailbox status {ANN} INBOX", "backup run saved --plain", "backup list saved", "backup verify saved",
+    for line in (f"mailbox list {ANN}", f"mailbox status {ANN} INBOX", "backup run saved --plain", "backup list saved",
+                 "backup verify saved",
                  "backup drill saved", "backup status", f"user client-setup {ANN}", "user list --search example --limit 1",
                  f"backup restore saved --user {ANN} --to Restored"):
         s.ctl(line)

@@ -102,7 +102,8 @@ def crossings(t, cluster, folder):
         node.kill()
     node.start()
     cluster.wait_well()
-    missing = outcome(node, "backup", "restore", "--yes", folder).get("incomplete", [])  # unless the first run has re-created the users on hold
+    # Something is missing unless the first run has re-created the users on hold.
+    missing = outcome(node, "backup", "restore", "--yes", folder).get("incomplete", [])
     check(all("on legal hold" in sentence for sentence in missing), missing)
     for u, expected in zip(users, standings):
         check(standing(u) == expected, f"{u.events}: restored as {standing(u)}, and was {expected}")

@@ -191,7 +191,8 @@ def backup_needs_no_bucket_afterwards(t, cluster, bucket, user, messages):
     with bucket.proxy.fault("down"):
         r = first.ctl("backup", "run", folder, "--plain", ok=False)
         check(r.returncode != 0 and "bucket" in r.stderr, f"a backup without the bucket: {r.returncode} {r.stdout}{r.stderr}")
-    wait_for(lambda: first.ctl("backup", "run", folder, "--plain", ok=False).returncode == 0, 120, "no backup once the bucket is back", every=1)
+    wait_for(lambda: first.ctl("backup", "run", folder, "--plain", ok=False).returncode == 0, 120,
+             "no backup once the bucket is back", every=1)
     for node in cluster.nodes:
         node.kill()
     shutil.rmtree(first.data)
