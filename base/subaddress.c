@@ -1,9 +1,6 @@
 #include "base/subaddress.h"
 
-static bool is_delimiter(struct slice delimiters, uint8_t c)
-{
-    return slice_find(delimiters, c) < delimiters.n;
-}
+#include "base/text.h"
 
 /* As with Postfix's owner_request_special: mail for a list's manager must not go to the list. */
 static bool is_reserved(struct slice local)
@@ -16,10 +13,10 @@ static bool is_reserved(struct slice local)
 static size_t last_detail(struct slice delimiters, struct slice local)
 {
     size_t plus = slice_find(local, '+');
-    if (plus < local.n && is_delimiter(delimiters, '+'))
+    if (plus < local.n && slice_has(delimiters, '+'))
         return plus;
     for (size_t i = local.n; i-- > 0;)
-        if (is_delimiter(delimiters, local.p[i]))
+        if (slice_has(delimiters, local.p[i]))
             return local.p[i] == '-' && is_reserved(local) ? 0 : i;
     return 0;
 }
@@ -38,7 +35,7 @@ struct slice subaddress_strip(struct slice delimiters, struct slice address, uin
 size_t subaddress_split(struct slice delimiters, struct slice local, struct slice user)
 {
     user = slice_first(user, slice_find(user, '@'));
-    bool is_own = slice_istarts(local, user) && (local.n == user.n || is_delimiter(delimiters, local.p[user.n]));
+    bool is_own = slice_istarts(local, user) && (local.n == user.n || slice_has(delimiters, local.p[user.n]));
     size_t at = local.n;
     for (size_t i = 0; i < delimiters.n; i++) {
         size_t from = is_own && delimiters.p[i] != '+' ? user.n : 0;

@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/split.h"
+#include "base/text.h"
 #include "base/utf8.h"
 
 #include <errno.h>
@@ -22,18 +23,11 @@ struct lines {
     struct line line;
 };
 
-static bool is_among(struct slice word, const char *list)
-{
-    for (struct slice rest = slice_str(list); rest.n > 0;)
-        if (slice_ieq(word, slice_word(&rest)))
-            return true;
-    return false;
-}
-
 static bool is_heading(const struct line *l)
 {
-    return is_among(l->keyword, "global defaults listen frontend backend peers resolvers userlist mailers program "
-                                "http-errors ring cache log-forward fcgi-app crt-store traces acme");
+    return words_have("global defaults listen frontend backend peers resolvers userlist mailers program "
+                      "http-errors ring cache log-forward fcgi-app crt-store traces acme",
+                      l->keyword);
 }
 
 /* Lines end in LF, CRLF or CR. */
@@ -71,7 +65,7 @@ static bool is_generated(struct slice config, const struct line *heading)
 static bool section_binds(struct lines r)
 {
     while (line_next(&r) && !is_heading(&r.line))
-        if (is_among(r.line.keyword, "bind"))
+        if (words_have("bind", r.line.keyword))
             return true;
     return false;
 }
@@ -81,7 +75,7 @@ static const char *heading_fault(struct slice config, const struct lines *r)
 {
     if (is_generated(config, &r->line))
         return r->line.rest.n > 0 ? "the heading of a generated section takes no further words" : NULL;
-    if (is_among(r->line.keyword, "listen frontend") && !section_binds(*r))
+    if (words_have("listen frontend", r->line.keyword) && !section_binds(*r))
         return "the generated configuration has no such section, and a new one needs a bind line";
     return NULL;
 }
@@ -113,7 +107,7 @@ static int local_check(struct slice config, struct slice local, const char *path
             return err_set(e, ERR_INVALID, "%s:%u: %.*s: %s", path, l->number, (int)slice_first(l->text, 60).n,
                            (const char *)l->text.p, fault);
         has_heading = has_heading || is_heading(l);
-        depth += is_among(l->keyword, ".if") - is_among(l->keyword, ".endif");
+        depth += words_have(".if", l->keyword) - words_have(".endif", l->keyword);
     }
     return 0;
 }

@@ -1,17 +1,12 @@
 #include "ctl/remote_steps.h"
 
 #include "base/base64.h"
-#include "base/json.h"
+#include "base/json_string.h"
 #include "ctl/remote.h"
 #include "protocol/admin/routes.h"
 #include "protocol/admin/text.h"
 
 #define SCRIPT_PATH "/sieve/{owner}/scripts/{name}"
-
-static json_t *string_of(struct slice text)
-{
-    return json_stringn(text.n ? (const char *)text.p : "", text.n);
-}
 
 /* Makes *slot the data of a successful answer, and closes that. False: the answer is an error, and stays. */
 static bool result_keep(struct admin_answer *a, json_t **slot)
@@ -41,7 +36,7 @@ static int plan_step(struct connection *c, const char *verb, json_t *args, struc
     json_decref(r->request);
     r->request = json_copy(args);
     json_object_del(r->request, "step");
-    json_object_set_new(r->request, strcmp(verb, "apply") == 0 ? "text" : "csv", string_of(buf_slice(&r->text)));
+    json_object_set_new(r->request, strcmp(verb, "apply") == 0 ? "text" : "csv", json_of_slice(buf_slice(&r->text)));
     buf_wipe(&r->text);
     int rc = file_send(c, verb, true, answer_r, e);
     if (rc || !result_keep(answer_r, &r->result))
@@ -83,7 +78,7 @@ static json_t *lines_of(const json_t *result)
         buf_append_slice(&text, slice_str(json_string_value(json_array_get(lines, i))));
         buf_append_byte(&text, '\n');
     }
-    json_t *data = json_pack("{s:o}", "text", string_of(buf_slice(&text)));
+    json_t *data = json_pack("{s:o}", "text", json_of_slice(buf_slice(&text)));
     buf_close(&text);
     return data;
 }

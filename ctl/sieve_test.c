@@ -1,5 +1,5 @@
 /* mailctl sieve test: runs a script on a message file and prints the actions, without a node. Main thread. */
-#include "base/json.h"
+#include "base/json_string.h"
 #include "base/subaddress.h"
 #include "ctl/run.h"
 #include "ctl/sieve.h"
@@ -177,19 +177,14 @@ static const char *not_sent(const struct trial *t, const struct sieve_action *ac
     return action->kind == SIEVE_NOTIFY ? sieve_notify_refusal(&c) : NULL;
 }
 
-static json_t *slice_json(struct slice s)
-{
-    return json_stringn(s.n ? (const char *)s.p : "", s.n);
-}
-
 static void json_print(const struct trial *t, const struct sieve_result *result)
 {
     json_t *data = sieve_result_json(result);
     for (size_t i = 0; i < result->count; i++)
         json_object_update_new(json_array_get(json_object_get(data, "actions"), i),
                                json_pack("{s:s?}", "not_sent", not_sent(t, &result->actions[i])));
-    json_object_update_new(data,
-                           json_pack("{s:o?, s:o?}", "from", slice_json(t->env.from), "to", slice_json(t->env.to)));
+    json_object_update_new(
+        data, json_pack("{s:o?, s:o?}", "from", json_of_slice(t->env.from), "to", json_of_slice(t->env.to)));
     ctl_data_print(t->o, data);
     json_decref(data);
 }

@@ -1,14 +1,10 @@
 /* A run of ">" or of prefixes may have any length, so it is passed on, and the additional one is inserted after it. */
 #include "ctl/export/mbox_quote.h"
 
+#include "base/text.h"
 #include "ctl/source/export_marks.h"
 
 enum { LOOKAHEAD = 32 };
-
-static bool starts_with(struct slice text, const char *start)
-{
-    return slice_eq(slice_first(text, strlen(start)), slice_str(start));
-}
 
 /* Writes what must be inserted before `rest`, and returns how many of its bytes follow unchanged. */
 static size_t line_start_take(struct mbox_quoter *q, struct slice rest, struct buf *out)
@@ -18,18 +14,19 @@ static size_t line_start_take(struct mbox_quoter *q, struct slice rest, struct b
         q->state = MBOX_AFTER_QUOTE;
         return 1;
     }
-    if (may_prefix && starts_with(rest, EXPORT_FIELD_PREFIX)) {
+    if (may_prefix && slice_starts(rest, slice_str(EXPORT_FIELD_PREFIX))) {
         q->state = MBOX_AFTER_PREFIX;
         return strlen(EXPORT_FIELD_PREFIX);
     }
     bool is_start = q->state == MBOX_LINE_START;
-    bool has_bom = is_start && starts_with(rest, "\357\273\277From"); /* a separator in concatenated files */
-    if (has_bom || (may_quote && starts_with(rest, "From ")))
+    bool has_bom =
+        is_start && slice_starts(rest, SLICE_LITERAL("\357\273\277From")); /* a separator in concatenated files */
+    if (has_bom || (may_quote && slice_starts(rest, SLICE_LITERAL("From "))))
         buf_append_byte(out, '>');
     else if (may_prefix && export_field_is_reserved(rest))
         buf_append_str(out, EXPORT_FIELD_PREFIX);
     q->is_altered |= has_bom;
-    q->in_body |= is_start && (starts_with(rest, "\n") || starts_with(rest, "\r\n"));
+    q->in_body |= is_start && (slice_starts(rest, SLICE_LITERAL("\n")) || slice_starts(rest, SLICE_LITERAL("\r\n")));
     q->state = MBOX_IN_LINE;
     return 0;
 }

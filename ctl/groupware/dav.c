@@ -199,7 +199,7 @@ static int entries_list(struct upload_server *s, json_t *entries)
 /* As Google, SOGo, Nextcloud, Cyrus and others name it. Google's other calendars have the same name, outside the home. */
 static bool is_default(const char *segment)
 {
-    return ical_name_is_among(slice_str(segment), "default personal events calendar contacts");
+    return words_have("default personal events calendar contacts", slice_str(segment));
 }
 
 /* Google makes each calendar a principal. A secondary one names no user, so all who have it get a copy. */

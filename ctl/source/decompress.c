@@ -1,6 +1,7 @@
 #include "ctl/source/decompress.h"
 
 #include "base/mem.h"
+#include "base/text.h"
 
 #define ZLIB_CONST
 #include <lz4.h>
@@ -23,31 +24,27 @@ struct decompressor {
     struct buf held, chunk;         /* an incomplete header, length or block; output that has not been taken */
 };
 
-static bool starts(struct slice s, struct slice magic)
-{
-    return slice_eq(slice_first(s, magic.n), magic);
-}
-
 enum compression compression_detect(struct slice start)
 {
-    if (starts(start, SLICE_LITERAL("\x1f\x8b")))
+    if (slice_starts(start, SLICE_LITERAL("\x1f\x8b")))
         return COMPRESSION_GZIP;
-    if (starts(start, SLICE_LITERAL("\x04\x22\x4d\x18")))
+    if (slice_starts(start, SLICE_LITERAL("\x04\x22\x4d\x18")))
         return COMPRESSION_LZ4;
-    if (starts(start, SLICE_LITERAL(DOVECOT_LZ4_MAGIC)))
+    if (slice_starts(start, SLICE_LITERAL(DOVECOT_LZ4_MAGIC)))
         return COMPRESSION_DOVECOT_LZ4;
     /* pzstd starts with a skippable frame. */
-    if (starts(start, SLICE_LITERAL("\x28\xb5\x2f\xfd")) || starts(start, SLICE_LITERAL("\x50\x2a\x4d\x18")))
+    if (slice_starts(start, SLICE_LITERAL("\x28\xb5\x2f\xfd")) ||
+        slice_starts(start, SLICE_LITERAL("\x50\x2a\x4d\x18")))
         return COMPRESSION_ZSTD;
-    if (starts(start, SLICE_LITERAL("BZh")) && starts(slice_from(start, 4), SLICE_LITERAL("1AY&SY")))
+    if (slice_starts(start, SLICE_LITERAL("BZh")) && slice_starts(slice_from(start, 4), SLICE_LITERAL("1AY&SY")))
         return COMPRESSION_BZIP2;
-    if (starts(start, SLICE_LITERAL("\xfd\x37zXZ\0")))
+    if (slice_starts(start, SLICE_LITERAL("\xfd\x37zXZ\0")))
         return COMPRESSION_XZ;
-    if (starts(start, SLICE_LITERAL("\x02\x21\x4c\x18")))
+    if (slice_starts(start, SLICE_LITERAL("\x02\x21\x4c\x18")))
         return COMPRESSION_LZ4_LEGACY;
-    if (starts(start, SLICE_LITERAL("PK\x03\x04")))
+    if (slice_starts(start, SLICE_LITERAL("PK\x03\x04")))
         return COMPRESSION_ZIP;
-    return starts(start, SLICE_LITERAL("CRYPTED\x03\x07")) ? COMPRESSION_DOVECOT_ENCRYPTED : COMPRESSION_NONE;
+    return slice_starts(start, SLICE_LITERAL("CRYPTED\x03\x07")) ? COMPRESSION_DOVECOT_ENCRYPTED : COMPRESSION_NONE;
 }
 
 const char *compression_refusal(enum compression kind)

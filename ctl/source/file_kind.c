@@ -1,5 +1,6 @@
 #include "ctl/source/file_kind.h"
 
+#include "base/text.h"
 #include "ctl/source/decompress.h"
 #include "ctl/source/export_marks.h"
 #include "ctl/source/mbox.h"
@@ -108,25 +109,20 @@ static bool looks_like_message(struct slice head, const char *name)
     return found >= wanted;
 }
 
-static bool has_magic(struct slice head, const char *magic)
-{
-    return slice_cmp(slice_first(head, strlen(magic)), slice_str(magic)) == 0;
-}
-
 static const char *refusal_of(struct slice head, const char *name)
 {
     static const char *const documents[] = {"*.docx", "*.xlsx", "*.pptx", "*.od[tsp]", NULL}; /* zip files */
-    if (has_magic(head, "!BDN"))
+    if (slice_starts(head, SLICE_LITERAL("!BDN")))
         return "an Outlook data file: convert it with `mkdir DIR && readpst -r -t e -o DIR FILE` (package pst-utils), "
                "then import DIR";
-    if (has_magic(head, "\xd0\xcf\x11\xe0") && has_suffix(name, ".msg"))
+    if (slice_starts(head, SLICE_LITERAL("\xd0\xcf\x11\xe0")) && has_suffix(name, ".msg"))
         return "an Outlook .msg file: convert it to .eml with msgconvert (package libemail-outlook-message-perl)";
     if (has_suffix(name, ".olm"))
         return "an archive of Outlook for Mac: export the folders as mbox files, or import the account over IMAP";
-    if (has_magic(head, "\xcf\xad\x12\xfe"))
+    if (slice_starts(head, SLICE_LITERAL("\xcf\xad\x12\xfe")))
         return "an Outlook Express file: convert it to .eml files with undbx";
-    if (has_magic(slice_from(head, TAR_MAGIC_AT), "ustar") || has_magic(head, "7z\xbc\xaf") ||
-        has_magic(head, "Rar!\x1a"))
+    if (slice_starts(slice_from(head, TAR_MAGIC_AT), SLICE_LITERAL("ustar")) ||
+        slice_starts(head, SLICE_LITERAL("7z\xbc\xaf")) || slice_starts(head, SLICE_LITERAL("Rar!\x1a")))
         return "an archive: extract it, then import the directory";
     return name_matches(name, documents) ? NULL : compression_refusal(compression_detect(head));
 }
@@ -157,10 +153,10 @@ static bool head_read(int fd, struct buf *head)
 
 static bool is_suspect(struct slice head, const char *name)
 {
-    if (has_magic(head, "BEGIN:V")) /* readpst's calendars and contacts */
+    if (slice_starts(head, SLICE_LITERAL("BEGIN:V"))) /* readpst's calendars and contacts */
         return false;
     return has_suffix(name, ".mbox") || has_suffix(name, ".mbx") || has_suffix(name, ".mbs") ||
-           (head.p && memmem(head.p, head.n, "\nFrom: ", 7)) || has_magic(head, "From ") ||
+           (head.p && memmem(head.p, head.n, "\nFrom: ", 7)) || slice_starts(head, SLICE_LITERAL("From ")) ||
            (head.n == HEAD_MAX && !strchr(name, '.'));
 }
 

@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "base/number_map.h"
 #include "base/split.h"
+#include "base/text.h"
 
 #include <ctype.h>
 
@@ -55,19 +56,11 @@ void protocol_log_hide(struct slice text)
             number_map_add(&state.hidden, run, 0);
 }
 
-static bool is_among(const char *words, struct slice word)
-{
-    for (struct slice rest = slice_str(words); rest.n;)
-        if (slice_ieq(slice_word(&rest), word))
-            return true;
-    return false;
-}
-
 static bool is_shown(struct slice word, bool is_prose)
 {
     uint64_t number;
     if (!is_prose)
-        return is_among(keywords, word) || slice_u64(word, UINT64_MAX, &number) == 0 ||
+        return words_have(keywords, word) || slice_u64(word, UINT64_MAX, &number) == 0 ||
                (word.p[0] == '\\' && word.n <= WORD_SHOWN);
     for (size_t i = 0; i < word.n; i++)
         if (word.p[i] == '@' || !isgraph(word.p[i]))
@@ -141,7 +134,7 @@ void protocol_log_imap_response(struct slice response)
     if (is_tagged && state.fetches > FETCHES_SHOWN)
         (void)fprintf(state.file, "(%u more FETCH responses)\n", state.fetches - FETCHES_SHOWN);
     const bool is_prose =
-        is_among("OK NO BAD BYE CAPABILITY", first) && !slice_istarts(rest, SLICE_LITERAL("[PERMANENTFLAGS"));
+        words_have("OK NO BAD BYE CAPABILITY", first) && !slice_istarts(rest, SLICE_LITERAL("[PERMANENTFLAGS"));
     if (is_tagged || slice_eq(tag, SLICE_LITERAL("*")))
         line_write(is_tagged ? "S: " : "S: * ", line, is_prose);
     else

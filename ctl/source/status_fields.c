@@ -1,6 +1,7 @@
 #include "ctl/source/status_fields.h"
 
 #include "base/hash.h"
+#include "base/text.h"
 #include "protocol/backend.h"
 #include "protocol/mime/text.h"
 
@@ -25,24 +26,10 @@ struct reading {
     bool below_trace; /* the field may be the sender's */
 };
 
-/* Takes the next word off a value that may be folded. Empty at its end. */
-static struct slice word_take(struct slice *value, uint8_t separator)
-{
-    size_t from = 0;
-    while (from < value->n && (value->p[from] <= ' ' || value->p[from] == separator))
-        from++;
-    size_t to = from;
-    while (to < value->n && value->p[to] > ' ' && value->p[to] != separator)
-        to++;
-    struct slice word = slice_from(slice_first(*value, to), from);
-    *value = slice_from(*value, to);
-    return word;
-}
-
 static uint32_t decimal_take(struct slice *value)
 {
     uint64_t n;
-    return slice_u64(word_take(value, ' '), UINT32_MAX - 1, &n) == 0 ? (uint32_t)n : 0;
+    return slice_u64(slice_token(value, ""), UINT32_MAX - 1, &n) == 0 ? (uint32_t)n : 0;
 }
 
 /* 0 unless the word has one to eight hex digits and nothing else. */
@@ -85,7 +72,7 @@ static void keyword_add(struct status_fields *f, struct slice word)
 
 static void keywords_read(struct reading *r, struct slice value)
 {
-    for (struct slice word = word_take(&value, ','); word.n; word = word_take(&value, ','))
+    for (struct slice word = slice_token(&value, ","); word.n; word = slice_token(&value, ","))
         keyword_add(r->f, word);
 }
 
@@ -146,7 +133,7 @@ static void imap_read(struct reading *r, struct slice value)
 
 static void mozilla_status_read(struct reading *r, struct slice value)
 {
-    uint32_t bits = hex_of(word_take(&value, ' '));
+    uint32_t bits = hex_of(slice_token(&value, ""));
     r->f->flags |= (bits & MOZILLA_READ ? FLAG_SEEN : 0U) | (bits & MOZILLA_REPLIED ? FLAG_ANSWERED : 0U) |
                    (bits & MOZILLA_MARKED ? FLAG_FLAGGED : 0U);
     if (bits & MOZILLA_FORWARDED)
@@ -159,7 +146,7 @@ static void mozilla_status_read(struct reading *r, struct slice value)
 
 static void mozilla_status2_read(struct reading *r, struct slice value)
 {
-    uint32_t bits = hex_of(word_take(&value, ' ')), label = bits >> MOZILLA_LABEL_SHIFT & 7;
+    uint32_t bits = hex_of(slice_token(&value, "")), label = bits >> MOZILLA_LABEL_SHIFT & 7;
     if (bits & MOZILLA_IMAP_DELETED)
         deleted_set(r);
     if (bits & MOZILLA_MDN_SENT)
@@ -171,13 +158,13 @@ static void mozilla_status2_read(struct reading *r, struct slice value)
 /* 0000002a-0010; flags=one,two; tags=... */
 static void evolution_read(struct reading *r, struct slice value)
 {
-    struct slice word = word_take(&value, ';'), user_flags = SLICE_LITERAL("flags=");
+    struct slice word = slice_token(&value, ";"), user_flags = SLICE_LITERAL("flags=");
     uint32_t bits = hex_of(slice_from(word, slice_find(word, '-') + 1));
     r->f->flags |= (bits & CAMEL_SEEN ? FLAG_SEEN : 0U) | (bits & CAMEL_ANSWERED ? FLAG_ANSWERED : 0U) |
                    (bits & CAMEL_FLAGGED ? FLAG_FLAGGED : 0U) | (bits & CAMEL_DRAFT ? FLAG_DRAFT : 0U);
     if (bits & CAMEL_DELETED)
         deleted_set(r);
-    word = word_take(&value, ';');
+    word = slice_token(&value, ";");
     if (!slice_istarts(word, user_flags))
         return;
     word = slice_from(word, user_flags.n);
@@ -197,7 +184,7 @@ static void labels_read(struct reading *r, struct slice value)
 static void length_read(struct reading *r, struct slice value)
 {
     uint64_t n = 0;
-    r->f->has_length = slice_u64(word_take(&value, ' '), UINT32_MAX, &n) == 0;
+    r->f->has_length = slice_u64(slice_token(&value, ""), UINT32_MAX, &n) == 0;
     r->f->length = (uint32_t)n;
 }
 

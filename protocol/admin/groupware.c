@@ -1,5 +1,7 @@
 #include "protocol/admin/groupware.h"
 
+#include "base/text.h"
+
 bool groupware_is_server(const char *source)
 {
     return strcmp(source, "google") == 0 || strcmp(source, "microsoft") == 0 || strstr(source, "://");
@@ -12,14 +14,9 @@ static bool prefix_take(struct slice *text, const char *prefix)
     return has;
 }
 
-static bool has(struct slice text, const char *word)
-{
-    return text.n && memmem(text.p, text.n, word, strlen(word));
-}
-
 static bool names_user(struct slice text)
 {
-    return has(text, "%u") || has(text, "%n");
+    return slice_contains(text, SLICE_LITERAL("%u")) || slice_contains(text, SLICE_LITERAL("%n"));
 }
 
 static const char *url_of(const char *source, bool is_contacts)
@@ -34,7 +31,9 @@ int groupware_server_parse(const char *source, bool is_contacts, struct groupwar
                            struct err_detail *e)
 {
     struct slice rest = slice_str(url_of(source, is_contacts));
-    struct groupware_server s = {.is_confined = !has(rest, "%n") || has(rest, "%u") || has(rest, "%d")};
+    struct groupware_server s = {.is_confined = !slice_contains(rest, SLICE_LITERAL("%n")) ||
+                                                slice_contains(rest, SLICE_LITERAL("%u")) ||
+                                                slice_contains(rest, SLICE_LITERAL("%d"))};
     s.is_graph = prefix_take(&rest, "graph+");
     s.has_kind = prefix_take(&rest, "caldav+") ? !is_contacts : !prefix_take(&rest, "carddav+") || is_contacts;
     s.scheme = slice_str(prefix_take(&rest, "https://") ? "https://" : prefix_take(&rest, "http://") ? "http://" : "");
@@ -44,7 +43,8 @@ int groupware_server_parse(const char *source, bool is_contacts, struct groupwar
         s.login = slice_first(rest, (size_t)(s.host.p - rest.p) + at);
     s.is_shared_login = s.login.n && !names_user(s.login);
     *server_r = s;
-    if (s.scheme.n == 0 || s.host.n == 0 || has(s.host, "%") || has(s.login, ":") || strpbrk(source, " ?#\\"))
+    if (s.scheme.n == 0 || s.host.n == 0 || slice_contains(s.host, SLICE_LITERAL("%")) ||
+        slice_contains(s.login, SLICE_LITERAL(":")) || strpbrk(source, " ?#\\"))
         return err_set(e, ERR_INVALID,
                        "name the server of calendars and contacts as google, microsoft or "
                        "https://[LOGIN@]HOST[/PATH], without a password");

@@ -1,6 +1,7 @@
 #include "protocol/csv/csv_header.h"
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "protocol/admin/invisible.h"
 
 #include <ctype.h>
@@ -87,11 +88,6 @@ static enum csv_name_part name_part_parse(struct slice title)
     return CSV_NOT_A_NAME;
 }
 
-static bool title_has(struct slice title, const char *part)
-{
-    return memmem(title.p, title.n, part, strlen(part)) != NULL;
-}
-
 static enum csv_provider_part provider_part_parse(struct slice title)
 {
     static const char *const titles[CSV_PROVIDER_PARTS] = {
@@ -102,7 +98,8 @@ static enum csv_provider_part provider_part_parse(struct slice title)
         [CSV_STATUS] = "status statusreadonly newstatusuploadonly accountstatus",
         [CSV_NETWORKS] = "allownets",
         [CSV_DELETED] = "softdeletiontimestamp deleteddatetime whensoftdeleted"};
-    if (title_has(title, "zeitstempel") && title_has(title, "vorl")) /* "vorläufiges Löschen", in any encoding */
+    if (slice_contains(title, SLICE_LITERAL("zeitstempel")) &&
+        slice_contains(title, SLICE_LITERAL("vorl"))) /* "vorläufiges Löschen", in any encoding */
         return CSV_DELETED;
     for (struct slice verbs = SLICE_LITERAL("blocksignin blockieren blokkeren bloquer bloquear"); verbs.n > 0;) {
         const struct slice verb = slice_word(&verbs);
@@ -142,7 +139,7 @@ static struct csv_column column_parse(const struct csv_field *f, enum csv_use us
     struct csv_column c = {.key = CSV_IGNORED, .title = invisible_trim(f->text), .padding = slice_first(f->text, 0)};
     struct slice title = title_fold(c.title, buffer);
 
-    c.read_only = title_has(title, "readonly");
+    c.read_only = slice_contains(title, SLICE_LITERAL("readonly"));
     c.of_aliases = use == CSV_APPLY && is_alias_title(title);
     c.of_targets = use == CSV_APPLY && is_targets_title(title);
     while (!f->quoted && c.padding.n < f->text.n && f->text.p[c.padding.n] == ' ')
@@ -196,7 +193,8 @@ static void principal_name_prefer(struct csv_header *h)
     }
     for (struct csv_column *c = h->columns; user_columns > 1 && c < h->columns + h->n; c++)
         if (c->key == CSV_USER &&
-            (principal && has_proxies ? c != principal : title_has(title_fold(c->title, buffer), "prinzipal")))
+            (principal && has_proxies ? c != principal
+                                      : slice_contains(title_fold(c->title, buffer), SLICE_LITERAL("prinzipal"))))
             c->key = CSV_IGNORED;
 }
 

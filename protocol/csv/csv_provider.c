@@ -1,6 +1,7 @@
 #include "protocol/csv/csv_provider.h"
 
 #include "base/buf.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/admin/invisible.h"
 
@@ -29,14 +30,6 @@ static bool is_in_tenant_domain(struct slice address)
 {
     const struct slice suffix = SLICE_LITERAL(".onmicrosoft.com");
     return address.n > suffix.n && slice_ieq(slice_from(address, address.n - suffix.n), suffix);
-}
-
-static bool is_one_of(struct slice text, const char *list)
-{
-    for (struct slice words = slice_str(list); words.n > 0;)
-        if (slice_ieq(slice_word(&words), text))
-            return true;
-    return false;
 }
 
 /* The length of a type such as "smtp:" or "X500:" at the start; 0 if there is none. */
@@ -85,13 +78,14 @@ static void addresses_read(struct slice list, struct arena *a, struct csv_row *r
 /* False: the value is unknown. Excel translates TRUE and FALSE. */
 static bool block_read(enum csv_provider_part part, struct slice text, struct csv_row *row)
 {
-    const bool is_true = part != CSV_STATUS && is_one_of(text, "true yes 1 ja wahr vrai verdadero");
-    const bool is_false = part != CSV_STATUS && is_one_of(text, "false no 0 nein falsch faux falso");
+    const bool is_true = part != CSV_STATUS && words_have("true yes 1 ja wahr vrai verdadero", text);
+    const bool is_false = part != CSV_STATUS && words_have("false no 0 nein falsch faux falso", text);
     const bool blocks = (part == CSV_BLOCKED ? is_true : is_false) ||
-                        is_one_of(text, part == CSV_BLOCKED ? "suspended archived blocked locked"
-                                                            : "suspended archived blocked locked disabled inactive");
+                        words_have(part == CSV_BLOCKED ? "suspended archived blocked locked"
+                                                       : "suspended archived blocked locked disabled inactive",
+                                   text);
     row->is_blocked |= blocks;
-    return blocks || is_true || is_false || (part != CSV_BLOCKED && is_one_of(text, "active enabled"));
+    return blocks || is_true || is_false || (part != CSV_BLOCKED && words_have("active enabled", text));
 }
 
 bool csv_provider_read(const struct csv_header *h, const struct csv_record *record, struct arena *a,

@@ -1,5 +1,6 @@
 #include "protocol/csv/text_encoding.h"
 
+#include "base/text.h"
 #include "base/utf8.h"
 
 #include <iconv.h>
@@ -9,11 +10,6 @@ enum { SAMPLE_SIZE = 1024, DOS_END_OF_FILE = 0x1a };
 static struct slice contents(const struct buf *text)
 {
     return slice_make(text->base ? text->base + text->start : (const uint8_t *)"", buf_len(text));
-}
-
-static bool starts_with(struct slice text, struct slice prefix)
-{
-    return slice_eq(slice_first(text, prefix.n), prefix);
 }
 
 /* The number of the line that follows `before`. Lines end with LF, CRLF or CR. */
@@ -37,7 +33,7 @@ static const char *binary_format(struct slice text)
         {SLICE_LITERAL("{\\rtf"), "this is an RTF document: save it as plain text"},
     };
     for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
-        if (starts_with(text, formats[i].magic))
+        if (slice_starts(text, formats[i].magic))
             return formats[i].problem;
     return NULL;
 }
@@ -46,13 +42,13 @@ static const char *binary_format(struct slice text)
  * bytes at only the odd or only the even offsets. */
 static const char *wide_encoding(struct slice text)
 {
-    if (starts_with(text, SLICE_LITERAL("\xff\xfe\0\0")))
+    if (slice_starts(text, SLICE_LITERAL("\xff\xfe\0\0")))
         return "UTF-32LE";
-    if (starts_with(text, SLICE_LITERAL("\0\0\xfe\xff")))
+    if (slice_starts(text, SLICE_LITERAL("\0\0\xfe\xff")))
         return "UTF-32BE";
-    if (starts_with(text, SLICE_LITERAL("\xff\xfe")))
+    if (slice_starts(text, SLICE_LITERAL("\xff\xfe")))
         return "UTF-16LE";
-    if (starts_with(text, SLICE_LITERAL("\xfe\xff")))
+    if (slice_starts(text, SLICE_LITERAL("\xfe\xff")))
         return "UTF-16BE";
     struct slice sample = slice_first(text, SAMPLE_SIZE);
     size_t zeros[2] = {0, 0};
@@ -89,7 +85,7 @@ int text_decode(struct buf *text, struct err_detail *e)
         return err_set(e, ERR_INVALID, "%s", problem);
     if (encoding && convert(text, encoding, e) != 0)
         return ERR_INVALID;
-    while (starts_with(contents(text), bom))
+    while (slice_starts(contents(text), bom))
         buf_consume(text, bom.n);
     struct slice all = contents(text);
     size_t nul = slice_find(all, 0);

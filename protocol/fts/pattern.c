@@ -1,5 +1,6 @@
 #include "protocol/fts/pattern.h"
 
+#include "base/text.h"
 #include "protocol/mime/keys.h"
 #include "protocol/mime/match.h"
 #include "protocol/mime/typed.h"
@@ -151,16 +152,11 @@ void fts_pattern_init(struct fts_pattern *p, const struct fts_term *term, struct
 
 /* ---- verdicts ---- */
 
-static bool contains(struct slice text, struct slice part)
-{
-    return part.n > 0 && text.n >= part.n && memmem(text.p, text.n, part.p, part.n);
-}
-
 static bool unwrapped_contains(struct slice text, struct slice part, struct buf *scratch)
 {
     buf_truncate(scratch, 0);
     fts_unwrap(text, scratch);
-    return contains(buf_slice(scratch), part);
+    return slice_contains(buf_slice(scratch), part);
 }
 
 static bool typed_contains(const struct fts_pattern *p, struct slice text, struct buf scratch[2])
@@ -174,7 +170,7 @@ static bool typed_contains(const struct fts_pattern *p, struct slice text, struc
     text_typed_feed(&state, slice_make(&end, 1), &scratch[0]);
     if (p->joined.n > 0)
         text_digits_join(buf_slice(&scratch[0]), true, &scratch[1]);
-    return contains(buf_slice(&scratch[0]), p->typed) || contains(buf_slice(&scratch[1]), p->joined);
+    return slice_contains(buf_slice(&scratch[0]), p->typed) || slice_contains(buf_slice(&scratch[1]), p->joined);
 }
 
 static bool forms_contain(const struct fts_pattern *p, struct slice text, struct buf scratch[2])
@@ -200,7 +196,7 @@ static bool field_matches(const struct fts_pattern *p, struct slice text, struct
 {
     const struct fts_piece *piece = p->pieces.at, *end = piece + p->pieces.n;
 
-    if (!p->is_words && contains(text, p->text))
+    if (!p->is_words && slice_contains(text, p->text))
         return true;
     if (!p->may_wrap && p->typed.n == 0 && p->joined.n == 0)
         return false;
@@ -227,12 +223,13 @@ enum fts_verdict fts_pattern_verdict(const struct fts_pattern *p, const struct s
         return FTS_UNKNOWN;
     for (unsigned i = 0; i < FTS_FIELDS; i++)
         if (p->deciding >> i & 1 &&
-            (i == FTS_FIELD_HIDDEN ? contains(fields[i], p->text) : field_matches(p, fields[i], scratch)))
+            (i == FTS_FIELD_HIDDEN ? slice_contains(fields[i], p->text) : field_matches(p, fields[i], scratch)))
             return FTS_YES;
     if (!p->hinting)
         return FTS_NO;
     for (unsigned i = 0; i < p->hints.n; i++)
-        if ((p->skips_noise || !(in_noise >> i & 1)) && !contains(fields[FTS_FIELD_HIDDEN], p->hints.at[i].anchored) &&
+        if ((p->skips_noise || !(in_noise >> i & 1)) &&
+            !slice_contains(fields[FTS_FIELD_HIDDEN], p->hints.at[i].anchored) &&
             !(p->hinting & SHOWN && unwrapped_contains(fields[FTS_FIELD_SHOWN], p->hints.at[i].text, scratch)))
             return FTS_NO;
     return FTS_READ_HEADER;

@@ -1,6 +1,7 @@
 #include "protocol/http/upstream.h"
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "protocol/http/response.h"
 
 #include <llhttp.h>
@@ -21,14 +22,6 @@ struct parser {
     struct buf name, value;
 };
 
-static bool is_among(struct slice name, const char *names)
-{
-    for (struct slice rest = slice_str(names); rest.n > 0;)
-        if (slice_ieq(slice_word(&rest), name))
-            return true;
-    return false;
-}
-
 /* ---- requests ---- */
 
 static struct slice item_take(struct slice *fields)
@@ -48,7 +41,7 @@ void http_upstream_head_write(struct buf *out, const struct http_request *r, str
     for (struct slice rest = r->fields; rest.n > 0;) {
         struct slice name = item_take(&rest);
         struct slice value = item_take(&rest);
-        if (!is_among(name, NOT_IN_REQUESTS)) {
+        if (!words_have(NOT_IN_REQUESTS, name)) {
             buf_append_slice(out, name);
             http_field_format(out, "", value);
         }
@@ -96,9 +89,9 @@ static int on_field_complete(llhttp_t *llhttp)
     struct http_upstream_response *r = &p->response;
     struct slice name = buf_slice(&p->name);
     struct slice value = buf_slice(&p->value);
-    if (is_among(name, "Content-Type") && value.n) {
+    if (words_have("Content-Type", name) && value.n) {
         snprintf(r->content_type, sizeof r->content_type, "%.*s", (int)value.n, (const char *)value.p);
-    } else if (!is_among(name, NOT_IN_RESPONSES)) {
+    } else if (!words_have(NOT_IN_RESPONSES, name)) {
         buf_append_slice(&r->fields, name);
         http_field_format(&r->fields, "", value);
     }

@@ -43,7 +43,7 @@ static void digits_write(int64_t value, size_t n, char *out)
 
 struct slice ical_time_text(int64_t s, enum ical_time_form form, char text_r[ICAL_TIME_TEXT_SIZE])
 {
-    s = ical_max(ICAL_YEAR_0, ical_min(s, ICAL_YEAR_10000 - 1));
+    s = i64_max(ICAL_YEAR_0, i64_min(s, ICAL_YEAR_10000 - 1));
     int64_t day = ical_floor_div(s, ICAL_DAY_S), second = s - day * ICAL_DAY_S;
     struct civil_date date = civil_date_of_day(day);
     digits_write(date.year * 10000 + date.month * 100 + date.day, 8, text_r);

@@ -2,6 +2,7 @@
 #ifndef PROTOCOL_ICAL_DATETIME_H
 #define PROTOCOL_ICAL_DATETIME_H
 
+#include "base/numbers.h"
 #include "base/slice.h"
 
 /* Before and after every time that can be written. */
@@ -40,13 +41,4 @@ static inline int64_t ical_floor_div(int64_t n, int64_t divisor)
 {
     return n / divisor - (n % divisor < 0);
 }
-static inline int64_t ical_min(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-static inline int64_t ical_max(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 #endif

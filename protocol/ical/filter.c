@@ -15,21 +15,20 @@ bool ical_collation_read(struct slice name, enum ical_collation *collation_r)
 
 static bool component_may_contain(struct slice parent, struct slice child)
 {
-    if (ical_type_of(child) || ical_name_is_among(child, "VTIMEZONE"))
-        return ical_name_is_among(parent, "VCALENDAR");
-    if (ical_name_is_among(child, "STANDARD DAYLIGHT"))
-        return ical_name_is_among(parent, "VTIMEZONE");
-    return ical_name_is_among(child, "VALARM") ? ical_name_is_among(parent, "VEVENT VTODO")
-                                               : !ical_name_is_among(child, "VCALENDAR");
+    if (ical_type_of(child) || words_have("VTIMEZONE", child))
+        return words_have("VCALENDAR", parent);
+    if (words_have("STANDARD DAYLIGHT", child))
+        return words_have("VTIMEZONE", parent);
+    return words_have("VALARM", child) ? words_have("VEVENT VTODO", parent) : !words_have("VCALENDAR", child);
 }
 
 static bool has_time(const struct ical_filter *f)
 {
     if (f->kind == ICAL_FILTER_COMP)
-        return ical_name_is_among(f->name, "VEVENT VTODO VJOURNAL VFREEBUSY VALARM");
+        return words_have("VEVENT VTODO VJOURNAL VFREEBUSY VALARM", f->name);
     return f->kind == ICAL_FILTER_PROP &&
            (slice_istarts(f->name, SLICE_LITERAL("X-")) ||
-            ical_name_is_among(f->name, "COMPLETED CREATED DTEND DTSTAMP DTSTART DUE LAST-MODIFIED RECURRENCE-ID"));
+            words_have("COMPLETED CREATED DTEND DTSTAMP DTSTART DUE LAST-MODIFIED RECURRENCE-ID", f->name));
 }
 
 static bool may_contain(const struct ical_filter *f, const struct ical_filter *child)
@@ -62,7 +61,7 @@ static bool is_valid(const struct ical_filter *f, unsigned *count)
 bool ical_filter_is_valid(const struct ical_filter *filter)
 {
     unsigned count = 0;
-    return filter && filter->kind == ICAL_FILTER_COMP && ical_name_is_among(filter->name, "VCALENDAR VCARD") &&
+    return filter && filter->kind == ICAL_FILTER_COMP && words_have("VCALENDAR VCARD", filter->name) &&
            is_valid(filter, &count);
 }
 
@@ -83,8 +82,7 @@ struct ical_range ical_filter_range(const struct ical_filter *filter)
 
 bool ical_filter_needs_data(const struct ical_filter *filter)
 {
-    if (ical_name_is_among(filter->name, "VCALENDAR VEVENT VTODO VJOURNAL VFREEBUSY") &&
-        filter->kind == ICAL_FILTER_COMP) {
+    if (words_have("VCALENDAR VEVENT VTODO VJOURNAL VFREEBUSY", filter->name) && filter->kind == ICAL_FILTER_COMP) {
         const struct ical_filter *child = filter->children;
         while (child && !ical_filter_needs_data(child))
             child = child->next;
@@ -131,7 +129,7 @@ static const struct ical_filter *required_uid_text(const struct ical_filter *fil
 {
     for (const struct ical_filter *entry = required(filter); entry; entry = entry->next)
         for (const struct ical_filter *f = required(entry); f && ical_type_of(entry->name); f = f->next)
-            if (f->kind == ICAL_FILTER_PROP && ical_name_is_among(f->name, "UID") && !f->any_of && f->children &&
+            if (f->kind == ICAL_FILTER_PROP && words_have("UID", f->name) && !f->any_of && f->children &&
                 f->children->kind == ICAL_FILTER_TEXT)
                 return f->children;
     return NULL;
@@ -157,7 +155,7 @@ static bool param_matches(struct matcher *m, const struct ical_filter *f, const 
             continue;
         is_defined = true;
         found |= text && text_matches(m, text, it.value);
-        while (text && ical_name_is_among(it.name, "TYPE") && it.value.n > 0)
+        while (text && words_have("TYPE", it.name) && it.value.n > 0)
             found |= text_matches(m, text, ical_split(&it.value, ','));
     }
     return f->is_not_defined ? !is_defined : is_defined && (!text || found != text->negate);

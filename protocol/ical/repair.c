@@ -27,11 +27,11 @@ static bool begins_text(struct slice line)
     struct slice name = name_of(line);
     for (struct slice rest = slice_first(line, slice_find(line, ':')); rest.n > 0;) {
         struct slice param = ical_split(&rest, ';');
-        if (slice_istarts(param, SLICE_LITERAL("ENCODING=")) || ical_name_is_among(param, "QUOTED-PRINTABLE BASE64"))
+        if (slice_istarts(param, SLICE_LITERAL("ENCODING=")) || words_have("QUOTED-PRINTABLE BASE64", param))
             return false;
     }
     return slice_istarts(name, SLICE_LITERAL("X-")) ||
-           ical_name_is_among(name, "ADR COMMENT DESCRIPTION LABEL LOCATION NOTE SUMMARY");
+           words_have("ADR COMMENT DESCRIPTION LABEL LOCATION NOTE SUMMARY", name);
 }
 
 /* Word processors put a vertical tab or a form feed where a line ends. */

@@ -8,14 +8,6 @@ bool ical_is(const struct ical_node *node, const char *name)
     return node && (!name || slice_ieq(node->name, slice_str(name)));
 }
 
-bool ical_name_is_among(struct slice name, const char *words)
-{
-    for (struct slice rest = slice_str(words); rest.n > 0;)
-        if (slice_ieq(name, slice_word(&rest)))
-            return true;
-    return false;
-}
-
 static struct ical_node *find(struct ical_node *node, enum ical_node_kind kind, const char *name)
 {
     struct slice wanted = slice_str(name);

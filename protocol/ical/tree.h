@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/text.h"
 
 enum { ICAL_DEPTH_MAX = 8 };
 
@@ -45,7 +46,6 @@ struct slice ical_written(const struct ical_node *node);
 /* ---- finding: name NULL matches any ---- */
 
 bool ical_is(const struct ical_node *node, const char *name);
-bool ical_name_is_among(struct slice name, const char *words);                      /* separated by spaces */
 struct ical_node *ical_component(const struct ical_node *parent, const char *name); /* the first child */
 struct ical_node *ical_property(const struct ical_node *parent, const char *name);
 /* The next sibling of the same kind. It also works on a node that has just been removed. */

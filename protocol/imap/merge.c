@@ -1,6 +1,7 @@
 #include "protocol/imap/merge.h"
 
 #include "base/mem.h"
+#include "base/numbers.h"
 
 void merge_begin(struct merge *m, uint32_t n, int (*cmp)(const void *arg, uint32_t a, uint32_t b), const void *arg)
 {
@@ -9,11 +10,6 @@ void merge_begin(struct merge *m, uint32_t n, int (*cmp)(const void *arg, uint32
     m->to = mem_alloc((n + 1) * sizeof *m->to);
     for (uint32_t i = 0; i < n; i++)
         m->sorted[i] = i;
-}
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 enum { CHECK_FROM = 4 }; /* width of runs */
@@ -36,8 +32,8 @@ static void runs_begin(struct merge *m, uint64_t low, uint64_t middle, uint64_t 
 /* Goes on with the two runs at m->at, for at most so many numbers. Returns how many it took. */
 static unsigned runs_merge(struct merge *m, unsigned numbers)
 {
-    uint64_t low = m->at & ~(2 * m->width - 1), middle = least(low + m->width, m->n);
-    uint64_t high = least(low + 2 * m->width, m->n), from = m->at, end = least(high, from + numbers);
+    uint64_t low = m->at & ~(2 * m->width - 1), middle = u64_min(low + m->width, m->n);
+    uint64_t high = u64_min(low + 2 * m->width, m->n), from = m->at, end = u64_min(high, from + numbers);
     if (from == low)
         runs_begin(m, low, middle, high);
     const uint32_t *s = m->sorted;

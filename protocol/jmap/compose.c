@@ -230,9 +230,9 @@ static struct mime_value type_plan(struct planner *p, const struct part *part, c
     struct mime_value type = {0}, of_field = {0};
     if (!has_room(p, given) || !has_room(p, field))
         return type;
-    if (!type_parse(p, given ? jmap_slice(given) : slice_str(usual), &type))
+    if (!type_parse(p, given ? json_slice(given) : slice_str(usual), &type))
         refuse(p, part->path, "type", "the media type is malformed");
-    if (field && (!type_parse(p, jmap_slice(field), &of_field) || (given && !slice_eq(type.token, of_field.token))))
+    if (field && (!type_parse(p, json_slice(field), &of_field) || (given && !slice_eq(type.token, of_field.token))))
         refuse(p, part->path, "header:Content-Type", "the field is malformed, or differs from the part's type");
     type = field ? of_field : type;
     if (part->is_type_fixed && !is(type.token, part->type))
@@ -267,7 +267,7 @@ static void type_write(const struct mime_value *type, const struct mime_value *o
 static void disposition_plan(struct planner *p, const struct part *part, struct slice name)
 {
     const json_t *given = member(part->json, "disposition");
-    struct slice disposition = given ? jmap_slice(given) : slice_str(part->disposition);
+    struct slice disposition = given ? json_slice(given) : slice_str(part->disposition);
     struct buf *out = &p->draft->frame;
     if (!given && !part->disposition)
         return;
@@ -303,7 +303,7 @@ static void descriptions_plan(struct planner *p, const struct part *part)
                         json_pack("s+", " ", json_string_value(location)));
     for (size_t i = 0; i < json_array_size(languages); i++) {
         const json_t *tag = json_array_get(languages, i);
-        if (is_token(jmap_slice(tag)))
+        if (is_token(json_slice(tag)))
             buf_printf(&list, "%s %s", i > 0 ? "," : "", json_string_value(tag));
         else
             refuse(p, part->path, "language", "a language tag is malformed");
@@ -355,8 +355,8 @@ static void leaf_plan(struct planner *p, const struct part *part, struct slice t
         .kind = slice_istarts(type, SLICE_LITERAL("text/"))      ? JMAP_LEAF_TEXT
                 : slice_istarts(type, SLICE_LITERAL("message/")) ? JMAP_LEAF_MESSAGE
                                                                  : JMAP_LEAF_OTHER,
-        .value = jmap_slice(json_object_get(value, "value")),
-        .blob = jmap_slice(member(part->json, "blobId")),
+        .value = json_slice(json_object_get(value, "value")),
+        .blob = json_slice(member(part->json, "blobId")),
     };
 }
 
@@ -404,10 +404,10 @@ static void multipart_plan(struct planner *p, const struct part *part, const cha
 static struct slice charset_plan(struct planner *p, const struct part *part, struct slice type)
 {
     const json_t *given = member(part->json, "charset");
-    if (given && !is_token(jmap_slice(given)))
+    if (given && !is_token(json_slice(given)))
         refuse(p, part->path, "charset", "the charset is malformed");
     else if (given)
-        return jmap_slice(given);
+        return json_slice(given);
     return slice_str(slice_istarts(type, SLICE_LITERAL("text/")) && !member(part->json, "blobId") ? "utf-8" : NULL);
 }
 
@@ -426,10 +426,10 @@ static void part_plan(struct planner *p, const struct part *part)
         snprintf(boundary, sizeof boundary, "=_%04u_%016" PRIx64 "%016" PRIx64, p->part_n, p->origin->random[2],
                  p->origin->random[3]);
     struct mime_param own[] = {{SLICE_LITERAL("charset"), charset_plan(p, part, type.token)},
-                               {SLICE_LITERAL("name"), jmap_slice(name)},
+                               {SLICE_LITERAL("name"), json_slice(name)},
                                {SLICE_LITERAL("boundary"), slice_str(boundary)}};
     type_write(&type, &(struct mime_value){.params = own, .n = sizeof own / sizeof *own}, &p->draft->frame);
-    disposition_plan(p, part, jmap_slice(name));
+    disposition_plan(p, part, json_slice(name));
     descriptions_plan(p, part);
     if (boundary[0])
         multipart_plan(p, part, boundary);
@@ -479,7 +479,7 @@ static struct part bodies_join(struct planner *p, const json_t *email)
     for (size_t i = 0; i < n; i++) {
         struct part file = {.json = json_array_get(attachments, i), .path = path_index(p, "attachments", i)};
         bool is_related = related.child_n > 0 && member(file.json, "cid") &&
-                          !is(jmap_slice(member(file.json, "disposition")), "attachment");
+                          !is(json_slice(member(file.json, "disposition")), "attachment");
         file.disposition = is_related ? "inline" : "attachment";
         child_add(is_related ? &related : &files, file);
     }

@@ -50,11 +50,11 @@ static bool raw_write(struct slice name, const json_t *value, struct buf *out)
 {
     struct buf field = {0};
     size_t from = buf_len(out);
-    if (!json_is_string(value) || !raw_is_one_field(jmap_slice(value)))
+    if (!json_is_string(value) || !raw_is_one_field(json_slice(value)))
         return false;
     buf_append_slice(&field, name);
     buf_append_byte(&field, ':');
-    buf_append_slice(&field, jmap_slice(value));
+    buf_append_slice(&field, json_slice(value));
     buf_append_str(&field, "\r\n");
     header_fold(buf_slice(&field), out);
     buf_close(&field);
@@ -116,7 +116,7 @@ static const json_t *named_member(const json_t *object, const char *key)
 static bool name_write(const json_t *object, struct buf *out)
 {
     size_t from = buf_len(out);
-    mime_phrase_write(jmap_slice(json_object_get(object, "name")), out);
+    mime_phrase_write(json_slice(json_object_get(object, "name")), out);
     return buf_len(out) > from;
 }
 
@@ -124,10 +124,10 @@ static bool addresses_write(const json_t *addresses, struct buf *out)
 {
     for (size_t i = 0; i < json_array_size(addresses); i++) {
         const json_t *address = json_array_get(addresses, i), *email = named_member(address, "email");
-        if (!json_is_string(email) || json_string_length(email) > ADDRESS_BYTES_MAX || has_any(jmap_slice(email), ""))
+        if (!json_is_string(email) || json_string_length(email) > ADDRESS_BYTES_MAX || has_any(json_slice(email), ""))
             return false;
         buf_append_str(out, i > 0 ? ", " : "");
-        email_write(slice_trim(jmap_slice(email)), name_write(address, out), out);
+        email_write(slice_trim(json_slice(email)), name_write(address, out), out);
     }
     return json_is_array(addresses);
 }
@@ -157,7 +157,7 @@ static bool groups_write(const json_t *groups, struct buf *out)
 static bool bracketed_write(const json_t *list, const char *separator, size_t max, struct buf *out)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
-        struct slice item = jmap_slice(json_array_get(list, i));
+        struct slice item = json_slice(json_array_get(list, i));
         if (item.n == 0 || item.n > max || has_any(item, " <>"))
             return false;
         buf_append_str(out, i > 0 ? separator : "");
@@ -172,7 +172,7 @@ static bool date_write(const json_t *value, struct buf *out)
 {
     int64_t ms = 0;
     int32_t zone = 0;
-    if (!jmap_date_parse(jmap_slice(value), &ms, &zone))
+    if (!jmap_date_parse(json_slice(value), &ms, &zone))
         return false;
     mime_date_write(ms, zone, out);
     return true;
@@ -203,7 +203,7 @@ bool jmap_field_write(struct slice name, enum jmap_form form, const json_t *valu
         return raw_write(name, value, out);
     bool is_valid = form == JMAP_FORM_TEXT ? json_is_string(value) : structured_write(form, value, &text);
     if (is_valid && form == JMAP_FORM_TEXT)
-        mime_text_field_write(name, jmap_slice(value), out);
+        mime_text_field_write(name, json_slice(value), out);
     else if (is_valid)
         mime_raw_field_write(name, buf_slice(&text), out);
     buf_close(&text);

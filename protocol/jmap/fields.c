@@ -51,7 +51,7 @@ static bool is_map_of(const json_t *value, enum jmap_kind kind)
 
 bool jmap_is(const json_t *value, enum jmap_kind kind)
 {
-    struct slice text = jmap_slice(value);
+    struct slice text = json_slice(value);
     json_int_t n = json_integer_value(value);
     int64_t ms = 0;
     switch (kind) {

@@ -14,7 +14,7 @@ static const char *const operator_names[OPERATORS] = {"AND", "OR", "NOT"};
 static unsigned name_index(const char *const *names, unsigned n, const json_t *value)
 {
     unsigned i = 0;
-    while (i < n && names[i] && !slice_eq(jmap_slice(value), slice_str(names[i])))
+    while (i < n && names[i] && !slice_eq(json_slice(value), slice_str(names[i])))
         i++;
     return i;
 }

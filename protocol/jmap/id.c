@@ -70,7 +70,7 @@ bool jmap_blob_id_parse(struct slice text, struct jmap_blob_id *id_r)
     for (struct slice rest = slice_from(text, 1 + digits); rest.n && id_r->layer_n < JMAP_BLOB_LAYERS_MAX;)
         layer_read(&rest, &id_r->layers[id_r->layer_n++]);
     json_t *canonical = jmap_blob_id_json(id_r);
-    bool is_valid = slice_eq(jmap_slice(canonical), text);
+    bool is_valid = slice_eq(json_slice(canonical), text);
     json_decref(canonical);
     return is_valid;
 }

@@ -35,11 +35,6 @@ struct slice jmap_text_cut(struct slice text, size_t max)
     return slice_first(text, max);
 }
 
-struct slice jmap_slice(const json_t *value)
-{
-    return slice_make(json_string_value(value), json_string_length(value));
-}
-
 json_t *jmap_null_if_empty(json_t *value)
 {
     if (json_array_size(value) || json_object_size(value))
@@ -51,7 +46,7 @@ json_t *jmap_null_if_empty(json_t *value)
 bool jmap_strings_have(const json_t *array, const char *text)
 {
     for (size_t i = 0; i < json_array_size(array); i++)
-        if (slice_eq(jmap_slice(json_array_get(array, i)), slice_str(text)))
+        if (slice_eq(json_slice(json_array_get(array, i)), slice_str(text)))
             return true;
     return false;
 }
@@ -206,7 +201,7 @@ static void object_write(json_t *object, struct buf *out)
 void jmap_json_write(const json_t *value, struct buf *out)
 {
     if (json_is_string(value))
-        string_write(jmap_slice(value), out);
+        string_write(json_slice(value), out);
     else if (json_is_object(value))
         object_write((json_t *)(uintptr_t)value, out);
     else if (json_is_array(value))

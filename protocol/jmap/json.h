@@ -3,6 +3,7 @@
 #define PROTOCOL_JMAP_JSON_H
 
 #include "base/buf.h"
+#include "base/json_string.h"
 
 #include <jansson.h>
 
@@ -11,8 +12,6 @@
 json_t *jmap_text(struct slice text);
 /* At most `max` bytes of UTF-8, without cutting a character. */
 struct slice jmap_text_cut(struct slice text, size_t max);
-/* Empty unless the value is a string. */
-struct slice jmap_slice(const json_t *value);
 /* Returns the array or object, or frees it and returns null if it is empty. */
 json_t *jmap_null_if_empty(json_t *value);
 bool jmap_strings_have(const json_t *array, const char *text);

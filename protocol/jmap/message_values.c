@@ -90,7 +90,7 @@ static json_t *value_json(struct jmap_reader *r, const struct jmap_part *p)
 
     bool is_truncated = json_string_length(text) > v.max;
     if (is_truncated) {
-        struct slice kept = jmap_text_cut(jmap_slice(text), v.max);
+        struct slice kept = jmap_text_cut(json_slice(text), v.max);
         kept = jmap_part_is(p, "text", "html") ? whole_tags(kept) : kept;
         json_string_setn_nocheck(text, (const char *)kept.p, kept.n);
     }

@@ -63,7 +63,7 @@ static json_t *reference_evaluate(struct jmap_call *c, const char *key, const js
 {
     enum { PATH_MAX_BYTES = 255 }; /* the path is read again for each item of an array */
     const json_t *response = response_find(c, json_object_get(reference, "resultOf"));
-    struct slice path = jmap_slice(json_object_get(reference, "path"));
+    struct slice path = json_slice(json_object_get(reference, "path"));
     json_t *value = NULL;
     if (!response)
         jmap_fail(c, "invalidResultReference", "%s: resultOf names no earlier call", key);

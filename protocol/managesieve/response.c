@@ -1,14 +1,10 @@
 /* ManageSieve responses and capabilities (RFC 5804 1.2, 1.7 and 4). */
 #include "protocol/managesieve/internal.h"
 
+#include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/request_outcome.h"
 #include "protocol/sieve/sieve.h"
-
-static bool contains(struct slice text, uint8_t c)
-{
-    return slice_find(text, c) < text.n;
-}
 
 void managesieve_literal_write(struct buf *out, struct slice text)
 {
@@ -18,7 +14,7 @@ void managesieve_literal_write(struct buf *out, struct slice text)
 
 void managesieve_string_write(struct buf *out, struct slice text)
 {
-    if (text.n > MANAGESIEVE_QUOTED_MAX || line_has_bare(text) || contains(text, 0) || !utf8_valid(text)) {
+    if (text.n > MANAGESIEVE_QUOTED_MAX || line_has_bare(text) || slice_has(text, 0) || !utf8_valid(text)) {
         managesieve_literal_write(out, text);
         return;
     }

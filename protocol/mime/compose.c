@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/percent.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/mime/fold.h"
 #include "protocol/mime/idn.h"
@@ -16,11 +17,6 @@ enum {
     QUOTED_MAX = 256,   /* bytes of text in a quoted string, which then is no longer than TOKEN_MAX */
     SECTION_BYTES = 18, /* in one section of a parameter, which then has at most 54 characters */
 };
-
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t';
-}
 
 /* The length of the longest prefix of at most max bytes that does not end inside a character. */
 static size_t whole_characters(struct slice text, size_t max)
@@ -42,7 +38,7 @@ void mime_line_write(struct slice text, size_t max, struct buf *out)
         int step = utf8_step(text.p + i, text.n - i, &code);
         if (step > 0 && (code <= ' ' || code == 0x7f)) {
             // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a slice without a pointer is empty
-            broken |= !is_blank(text.p[i++]);
+            broken |= !ascii_is_blank(text.p[i++]);
             gap++;
             continue;
         }
@@ -86,9 +82,9 @@ void mime_addr_spec_write(struct slice local, struct slice domain, struct buf *o
 static struct slice token_first(struct slice line)
 {
     size_t n = 0;
-    while (n < line.n && is_blank(line.p[n]))
+    while (n < line.n && ascii_is_blank(line.p[n]))
         n++;
-    while (n < line.n && !is_blank(line.p[n]))
+    while (n < line.n && !ascii_is_blank(line.p[n]))
         n++;
     return slice_first(line, n);
 }
@@ -102,14 +98,14 @@ static void folded_write(struct slice name, struct slice line, struct buf *out)
     buf_append_str(out, ": ");
     for (bool first = true; line.n > 0; first = false) {
         struct slice token = token_first(line);
-        if (token.n > TOKEN_MAX && is_blank(token.p[1])) {
+        if (token.n > TOKEN_MAX && ascii_is_blank(token.p[1])) {
             line = slice_from(line, token.n - slice_trim(token).n - 1);
             token = token_first(line);
         }
         token.n = whole_characters(token, TOKEN_MAX);
         if (column + token.n > (first ? MIME_LINE_MAX : FOLD_AT)) {
-            buf_append_str(out, is_blank(token.p[0]) ? "\r\n" : "\r\n ");
-            column = !is_blank(token.p[0]);
+            buf_append_str(out, ascii_is_blank(token.p[0]) ? "\r\n" : "\r\n ");
+            column = !ascii_is_blank(token.p[0]);
         }
         buf_append_slice(out, token);
         column += token.n;

@@ -1,20 +1,16 @@
 #include "protocol/mime/fold.h"
 
+#include "base/text.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
 
 /* Places to fold, best first. Not every parser unfolds a quoted string. */
 enum place { AT_BLANK, AT_QUOTED_BLANK, AT_SEPARATOR, AT_CHARACTER, AT_BYTE, PLACES };
 
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t';
-}
-
 /* The kind of place before p[0]; p[-1] is not blank. */
 static enum place place_of(const uint8_t *p, bool quoted)
 {
-    if (is_blank(p[0]))
+    if (ascii_is_blank(p[0]))
         return quoted ? AT_QUOTED_BLANK : AT_BLANK;
     if (!quoted && (p[-1] == ',' || p[-1] == ';' || ((p[-1] == '>' || p[-1] == '"') && p[0] == '<')))
         return AT_SEPARATOR;
@@ -32,7 +28,8 @@ static size_t place_find(struct slice text, size_t room, bool *quoted)
         uint8_t before = text.p[i - 1];
         *quoted ^= before == '"' && !escaped;
         escaped = before == '\\' && !escaped;
-        if (is_blank(before) || (escaped && !is_blank(text.p[i]))) /* an inserted space would take the backslash */
+        if (ascii_is_blank(before) ||
+            (escaped && !ascii_is_blank(text.p[i]))) /* an inserted space would take the backslash */
             continue;
         enum place place = place_of(text.p + i, *quoted);
         last[place] = i;
@@ -51,11 +48,11 @@ static void line_fold(struct slice text, struct buf *out)
     size_t room = MIME_LINE_MAX;
     bool quoted = false;
 
-    while (text.n > 0 && is_blank(text.p[text.n - 1]) && text.n > MIME_LINE_MAX)
+    while (text.n > 0 && ascii_is_blank(text.p[text.n - 1]) && text.n > MIME_LINE_MAX)
         text.n--;
     for (;;) {
         size_t blanks = 0;
-        while (blanks < text.n && is_blank(text.p[blanks]))
+        while (blanks < text.n && ascii_is_blank(text.p[blanks]))
             blanks++;
         if (text.n > room && blanks > MIME_LINE_MAX / 2)
             text = slice_from(text, blanks - 1);
@@ -64,8 +61,8 @@ static void line_fold(struct slice text, struct buf *out)
         size_t n = place_find(text, room, &quoted);
         buf_append(out, text.p, n);
         text = slice_from(text, n);
-        buf_append_str(out, is_blank(text.p[0]) ? "\r\n" : "\r\n ");
-        room = is_blank(text.p[0]) ? MIME_LINE_MAX : MIME_LINE_MAX - 1;
+        buf_append_str(out, ascii_is_blank(text.p[0]) ? "\r\n" : "\r\n ");
+        room = ascii_is_blank(text.p[0]) ? MIME_LINE_MAX : MIME_LINE_MAX - 1;
     }
     buf_append_slice(out, text);
 }

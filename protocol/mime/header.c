@@ -1,5 +1,6 @@
 /* Raw header blocks (RFC 5322 2.2). A line ends with LF, with or without CR before it: messages with bare LF are
  * read alike. What is over 998 octets a line is read as well. */
+#include "base/text.h"
 #include "protocol/mime/text.h"
 
 /* The position behind the line that begins at `at`. */
@@ -14,11 +15,6 @@ static bool line_is_empty(struct slice s, size_t at)
     return s.p[at] == '\n' || (s.p[at] == '\r' && s.n - at > 1 && s.p[at + 1] == '\n');
 }
 
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t';
-}
-
 /* RFC 5322 2.2 ftext: 33-126 without the colon; obsolete syntax (4.5.2) has blanks before the colon. */
 static bool field_split(struct slice line, size_t first_line_n, struct header_field *field_r)
 {
@@ -26,7 +22,7 @@ static bool field_split(struct slice line, size_t first_line_n, struct header_fi
     if (colon == first_line_n)
         return false;
     size_t name_n = colon;
-    while (name_n > 0 && is_blank(line.p[name_n - 1]))
+    while (name_n > 0 && ascii_is_blank(line.p[name_n - 1]))
         name_n--;
     for (size_t i = 0; i < name_n; i++)
         if (line.p[i] < 33 || line.p[i] > 126)
@@ -38,7 +34,7 @@ static bool field_split(struct slice line, size_t first_line_n, struct header_fi
         value.n--;
     if (value.n > 0 && value.p[value.n - 1] == '\r')
         value.n--;
-    while (value.n > 0 && is_blank(value.p[0]))
+    while (value.n > 0 && ascii_is_blank(value.p[0]))
         value = slice_from(value, 1);
     *field_r = (struct header_field){.name = slice_first(line, name_n), .value = value, .line = line};
     return true;
@@ -49,7 +45,7 @@ bool header_next(struct slice header, size_t *at, struct header_field *field_r)
     while (*at < header.n && !line_is_empty(header, *at)) {
         size_t start = *at;
         size_t first = line_end(header, start), end = first;
-        while (end < header.n && is_blank(header.p[end]))
+        while (end < header.n && ascii_is_blank(header.p[end]))
             end = line_end(header, end);
         *at = end;
         if (field_split(slice_make(header.p + start, end - start), first - start, field_r))

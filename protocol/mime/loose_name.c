@@ -1,10 +1,7 @@
 /* Recognizes an unquoted display name before the only address of a field (loose_name.h). Any thread. */
 #include "protocol/mime/loose_name.h"
 
-static bool contains(struct slice s, uint8_t c)
-{
-    return slice_find(s, c) < s.n;
-}
+#include "base/text.h"
 
 static bool is_separator(uint8_t c)
 {
@@ -54,10 +51,10 @@ size_t loose_name_length(struct slice value)
     size_t bracket = slice_find(value, '<');
     struct slice name = slice_trim(slice_first(value, bracket)), address = slice_trim(slice_from(value, bracket + 1));
 
-    if (name.n == 0 || slice_find(address, '>') + 1 != address.n || contains(address, '<') || contains(name, '>'))
+    if (name.n == 0 || slice_find(address, '>') + 1 != address.n || slice_has(address, '<') || slice_has(name, '>'))
         return 0;
     bool is_list = is_separator(name.p[0]) || is_separator(name.p[name.n - 1]);
-    bool has_group = contains(name, ':') && contains(name, ';');
+    bool has_group = slice_has(name, ':') && slice_has(name, ';');
     return !is_list && !has_group && needs_quotes(name) && !has_address(name) ? bracket : 0;
 }
 

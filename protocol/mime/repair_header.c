@@ -3,10 +3,7 @@
  *   1*ftext *WSP ":"      RFC 5322 3.6.8, 4.5 */
 #include "protocol/mime/repair_header.h"
 
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t';
-}
+#include "base/text.h"
 
 static void body_begin(struct header_repair *h, bool needs_empty_line, struct buf *out)
 {
@@ -42,7 +39,7 @@ static bool is_bcc(struct slice line)
     size_t colon = slice_find(line, ':');
     struct slice name = slice_trim(slice_first(line, colon));
 
-    return colon < line.n && !is_blank(line.p[0]) &&
+    return colon < line.n && !ascii_is_blank(line.p[0]) &&
            (slice_ieq(name, SLICE_LITERAL("Bcc")) || slice_ieq(name, SLICE_LITERAL("Resent-Bcc")));
 }
 
@@ -81,7 +78,7 @@ static void line_begin(struct header_repair *h, uint8_t first, struct buf *out)
 {
     if (first == '\r')
         body_begin(h, h->has_stray && !h->is_intact, out);
-    else if (!is_blank(first))
+    else if (!ascii_is_blank(first))
         h->state = HEADER_NAME;
     else if (h->has_lines)
         h->state = HEADER_LINE_REST;
@@ -93,12 +90,12 @@ static void line_begin(struct header_repair *h, uint8_t first, struct buf *out)
 static size_t name_feed(struct header_repair *h, struct slice in, struct buf *out)
 {
     struct slice name = buf_slice(&h->name), room = slice_first(in, MIME_REPAIR_NAME_MAX - name.n);
-    bool after_blank = name.p && name.n > 0 && is_blank(name.p[name.n - 1]);
+    bool after_blank = name.p && name.n > 0 && ascii_is_blank(name.p[name.n - 1]);
     size_t n = 0;
 
     while (!after_blank && n < room.n && room.p[n] > ' ' && room.p[n] <= '~' && room.p[n] != ':')
         n++;
-    while (n < room.n && is_blank(room.p[n]))
+    while (n < room.n && ascii_is_blank(room.p[n]))
         n++;
     buf_append(&h->name, in.p, n);
     if (n == in.n)

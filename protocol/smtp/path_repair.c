@@ -1,6 +1,7 @@
 /* A path that the strict parser rejects is read as a header address, rewritten, and parsed strictly again. */
 #include "protocol/smtp/path_repair.h"
 
+#include "base/text.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/loose_name.h"
 #include "protocol/mime/quote.h"
@@ -40,17 +41,12 @@ static size_t path_length(struct slice in)
     return quoted || depth > 0 ? 0 : in.n;
 }
 
-static bool contains(struct slice s, uint8_t c)
-{
-    return slice_find(s, c) < s.n;
-}
-
 /* The path without its outer brackets, or without a ">" that has no "<". */
 static struct slice brackets_strip(struct slice path)
 {
     if (path.p[0] == '<')
         return slice_make(path.p + 1, path.n - 2);
-    return slice_first(path, path.n - (path.p[path.n - 1] == '>' && !contains(path, '<')));
+    return slice_first(path, path.n - (path.p[path.n - 1] == '>' && !slice_has(path, '<')));
 }
 
 /* Removes quotes around a whole address, and the prefixes that address books and links put before one. */
@@ -58,9 +54,9 @@ static struct slice wrapping_strip(struct slice text)
 {
     static const char *const prefixes[] = {"SMTP:", "mailto:"};
 
-    if (!contains(text, '@'))
+    if (!slice_has(text, '@'))
         return text;
-    if (text.p[0] == '"' && slice_find(slice_from(text, 1), '"') + 2 == text.n && !contains(text, '\\'))
+    if (text.p[0] == '"' && slice_find(slice_from(text, 1), '"') + 2 == text.n && !slice_has(text, '\\'))
         text = slice_make(text.p + 1, text.n - 2);
     for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
         if (slice_istarts(text, slice_str(prefixes[i])))
@@ -104,7 +100,7 @@ static enum smtp_path_status path_build(struct slice local, struct slice domain,
 /* "bob@" was cut short, and "Bob bob@example.org" may begin with a name. Guessing could misdirect the message. */
 static bool recipient_is_ambiguous(struct slice text, struct slice local, struct slice domain)
 {
-    return (domain.n == 0 && contains(text, '@')) || (contains(local, ' ') && !contains(text, '"'));
+    return (domain.n == 0 && slice_has(text, '@')) || (slice_has(local, ' ') && !slice_has(text, '"'));
 }
 
 /* Splits "user@example.org@host", which programs make of a login name, at its last "@". Returns false for any other form. */
@@ -134,7 +130,7 @@ static enum smtp_path_status found_convert(const struct found *f, struct slice t
         return SMTP_PATH_OK;
     if (kind == SMTP_PATH_FORWARD && (local.n == 0 || recipient_is_ambiguous(text, local, domain)))
         return SMTP_PATH_SYNTAX;
-    if (domain.n == 0 && contains(local, '=')) /* a parameter in place of the address: "FROM: SIZE=1" */
+    if (domain.n == 0 && slice_has(local, '=')) /* a parameter in place of the address: "FROM: SIZE=1" */
         return SMTP_PATH_SYNTAX;
     if (local.n > SMTP_LOCAL_MAX)
         return SMTP_PATH_TOO_LONG;

@@ -1,3 +1,4 @@
+#include "base/numbers.h"
 #include "replication/bodies/internal.h"
 
 #include <stdio.h>
@@ -37,14 +38,6 @@ struct peer *bulk_peer_find(struct bulk *b, uint64_t id)
     return NULL;
 }
 
-static bool among(uint64_t id, const uint64_t *ids, unsigned n)
-{
-    for (unsigned i = 0; i < n; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
 struct link *peer_link(struct peer *p)
 {
     if (!p->via || !link_is_up(p->via))
@@ -73,7 +66,7 @@ struct peer *bulk_peer_next(struct bulk *b, const uint64_t *but, unsigned n)
     b->rotor++;
     for (unsigned i = 0; i < b->peer_n; i++) {
         struct peer *p = b->peers[(b->rotor + i) % b->peer_n];
-        if (!among(p->info.id, but, n) && peer_link(p))
+        if (!u64_is_among(p->info.id, but, n) && peer_link(p))
             return p;
     }
     return NULL;

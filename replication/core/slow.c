@@ -5,6 +5,7 @@
 #include "replication/core/membership.h"
 
 #include "base/clock.h"
+#include "base/numbers.h"
 
 enum {
     DISK_FLOOR_MS = 250,
@@ -23,20 +24,15 @@ enum {
 
 static const char *const cause_names[SLOW_CAUSES] = {"none", "disk", "cpu", "link", "reserve"};
 
-static int64_t longest(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* ---- the disk ---- */
 
 int64_t replication_disk_wait_ms(struct replication *r)
 {
     int64_t ms = atomic_load(&r->slow.spaceless) ? 0 : io_timer_pending_ms(&r->guard.writes);
-    ms = longest(ms, io_timer_pending_ms(&r->guard.votes));
-    ms = longest(ms, io_timer_pending_ms(&r->guard.flusher.timer));
-    ms = longest(ms, io_timer_pending_ms(blob_sync_timer(r->blobs)));
-    return longest(ms, io_timer_pending_ms(&r->slow.probe));
+    ms = i64_max(ms, io_timer_pending_ms(&r->guard.votes));
+    ms = i64_max(ms, io_timer_pending_ms(&r->guard.flusher.timer));
+    ms = i64_max(ms, io_timer_pending_ms(blob_sync_timer(r->blobs)));
+    return i64_max(ms, io_timer_pending_ms(&r->slow.probe));
 }
 
 struct io_timer *replication_disk_probe_timer(struct replication *r)
@@ -55,10 +51,10 @@ static void disk_sample(struct replication *r, int64_t now)
     int64_t ms = io_timer_take(&r->guard.writes);
     if (atomic_load(&s->spaceless))
         ms = -1;
-    ms = longest(ms, io_timer_take(&r->guard.votes));
-    ms = longest(ms, io_timer_take(&r->guard.flusher.timer));
-    ms = longest(ms, io_timer_take(blob_sync_timer(r->blobs)));
-    ms = longest(ms, io_timer_take(&s->probe));
+    ms = i64_max(ms, io_timer_take(&r->guard.votes));
+    ms = i64_max(ms, io_timer_take(&r->guard.flusher.timer));
+    ms = i64_max(ms, io_timer_take(blob_sync_timer(r->blobs)));
+    ms = i64_max(ms, io_timer_take(&s->probe));
     if (ms >= 0) {
         latency_add(&s->disk, ms);
         s->sampled_ms = now;
@@ -82,7 +78,7 @@ int64_t slow_disks_ms(const struct replication *r)
     int64_t now = clock_steady_ms();
     for (unsigned i = 0; i < r->n_peers; i++)
         if (r->peers[i]->role == RAFT_VOTER && report_is_fresh(r->peers[i], now))
-            ms = longest(ms, r->peers[i]->health.report.disk_ms);
+            ms = i64_max(ms, r->peers[i]->health.report.disk_ms);
     return ms;
 }
 
@@ -172,7 +168,7 @@ static enum slow_cause cause_find(struct replication *r, int64_t now)
     bool links = links_judge(r, now);
     if (s->stalled_ms == 0 && is_slower(r, SLOW_CPU, latency_sustained(&s->cpu), now)) /* which delays syncs too */
         return SLOW_CPU;
-    if (is_slower(r, SLOW_DISK, longest(latency_sustained(&s->disk), s->stalled_ms), now))
+    if (is_slower(r, SLOW_DISK, i64_max(latency_sustained(&s->disk), s->stalled_ms), now))
         return SLOW_DISK;
     return links ? SLOW_LINK : SLOW_NONE;
 }

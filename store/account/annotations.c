@@ -34,7 +34,7 @@ int annotation_set(struct account_load *l, uint64_t mailbox, const struct stream
     Merlion__SetNotes op = MERLION__SET_NOTES__INIT;
     Merlion__Note note = MERLION__NOTE__INIT;
     note.name = arena_str(&l->arena, a->name);
-    note.value = command_bytes(a->value);
+    note.value = binary_of(a->value);
     op.account = l->account;
     op.mailbox = mailbox;
     op.notes = &(Merlion__Note *){&note};

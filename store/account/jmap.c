@@ -90,7 +90,7 @@ static int identity_load(struct account_load *l, const struct identity *identity
     object.account = l->account;
     object.type = EMAIL_TYPE_IDENTITY;
     object.id = identity->id;
-    object.value = command_bytes(identity->value);
+    object.value = binary_of(identity->value);
     c->object = &object;
     return load_commit(l, c, NULL);
 }

@@ -160,8 +160,8 @@ static void batch_add(struct mail_load *x, const struct stream_message *m)
     merlion__append_message__init(out);
     out->body = &x->bodies[x->n++];
     merlion__body__init(out->body);
-    out->body->hash = command_bytes(arena_copy(a, slice_make(m->hash.b, BODY_HASH_SIZE)));
-    out->body->summary = command_bytes(arena_copy(a, m->summary));
+    out->body->hash = binary_of(arena_copy(a, slice_make(m->hash.b, BODY_HASH_SIZE)));
+    out->body->summary = binary_of(arena_copy(a, m->summary));
     out->body->size = m->size;
     out->flags = m->flags;
     out->internal_ms = m->internal_ms;

@@ -104,7 +104,7 @@ static int script_load(struct account_load *l, const struct stream_script *s)
     owner.account = l->account;
     op.owner = &owner;
     op.name = script_name(l, v, s);
-    op.text = command_bytes(s->text);
+    op.text = binary_of(s->text);
     const bool activates =
         l->is_new && s->active &&
         !load_is_revoked(l, l->account, grant_digest("script", s->text), "the activation of the Sieve script", s->name);

@@ -3,6 +3,7 @@
 #define STORE_ACCOUNT_PART_STREAM_H
 
 #include "store/account_load.h"
+#include "store/binary.h"
 #include "store/tables/fields.h"
 
 struct account_dump {
@@ -41,11 +42,6 @@ struct stream_pair {
 };
 #define PAIR_TYPE(type_name) STREAM_TYPE(type_name, TEXT(struct stream_pair, name), TEXT(struct stream_pair, value))
 extern const struct stream_type stream_type_attribute, stream_type_close;
-
-static inline ProtobufCBinaryData command_bytes(struct slice s)
-{
-    return (ProtobufCBinaryData){s.n, (uint8_t *)(uintptr_t)s.p};
-}
 
 /* annotations.c. Mailbox 0 is the server. */
 int annotation_set(struct account_load *l, uint64_t mailbox, const struct stream_pair *a);

@@ -1,11 +1,7 @@
 /* Builds merlion.AttributesSet for proposers (store/attributes.h). Any thread. */
 #include "store/attributes.h"
+#include "store/binary.h"
 #include "store/command.pb-c.h"
-
-static ProtobufCBinaryData binary_copy(struct arena *a, struct slice s)
-{
-    return (ProtobufCBinaryData){s.n, (uint8_t *)arena_str(a, s)};
-}
 
 Merlion__AttributesSet *attributes_command(struct arena *a, Merlion__Command *c)
 {

@@ -1,11 +1,7 @@
 #include "store/apply/tiering_state.h"
+#include "store/binary.h"
 
 /* Bodies that the state refers to, by email id: what came together lies together, so that what goes together does, too. */
-
-static struct slice bytes_of(ProtobufCBinaryData d)
-{
-    return slice_make(d.data, d.len);
-}
 
 bool batch_content_get(struct store *s, uint64_t email_id, struct store_content *c)
 {
@@ -35,16 +31,16 @@ int body_check(struct store *s, const Merlion__Body *body, const char **why_r)
     if (body->size > BODY_SIZE_MAX || body->summary.len > BODY_SUMMARY_MAX || body->record.len > BODY_RECORD_MAX)
         return ERR_TOOBIG;
     *why_r = "the same message is known with another size";
-    uint64_t known = batch_email_find(s, bytes_of(body->hash));
+    uint64_t known = batch_email_find(s, binary_slice(body->hash));
     return known && batch_content_get(s, known, &c) && c.size != body->size ? ERR_INVALID : 0;
 }
 
 uint64_t batch_email_id(struct store *s, const Merlion__Body *body)
 {
-    uint64_t known = batch_email_find(s, bytes_of(body->hash));
+    uint64_t known = batch_email_find(s, binary_slice(body->hash));
     if (known)
         return known;
-    s->next_summary = bytes_of(body->summary);
+    s->next_summary = binary_slice(body->summary);
     return s->st.next_email;
 }
 
@@ -53,7 +49,7 @@ static uint64_t content_new(struct store *s, const Merlion__Body *body, const st
     struct key k;
     struct buf *b = batch_value(s);
     uint64_t id = s->st.next_email++;
-    record_opaque_write(b, bytes_of(body->summary));
+    record_opaque_write(b, binary_slice(body->summary));
     batch_insert(s, TABLE_SUMMARY, key_u64(&k, id), buf_slice(b));
     hash_put(s, &c->hash, id);
     content_put(s, id, c);
@@ -75,7 +71,7 @@ void batch_content_add_uncounted(struct store *s, const Merlion__Body *body, uin
         content_put(s, known, &c);
     }
     if (s->events.body_referenced && !location_get(s, known, &(struct location_record){0}) && !s->failed)
-        s->events.body_referenced(s->events.arg, &c.hash, s->st.time_ms, bytes_of(body->record));
+        s->events.body_referenced(s->events.arg, &c.hash, s->st.time_ms, binary_slice(body->record));
 }
 
 void batch_content_add(struct store *s, const Merlion__Body *body, uint64_t refs)

@@ -3,6 +3,7 @@
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
 #include "store/apply/revocation_state.h"
+#include "store/binary.h"
 #include "store/old_server.h"
 #include "store/tables/attribute_schema.h"
 
@@ -11,11 +12,6 @@ struct change {
     struct slice name, value;
     int growth; /* of the owner's count: -1, 0 or 1 */
 };
-
-static struct slice binary_slice(ProtobufCBinaryData data)
-{
-    return slice_make(data.data, data.len);
-}
 
 static bool owner_read(struct store *s, const Merlion__AttributeOwner *m, struct attribute_owner *owner_r)
 {

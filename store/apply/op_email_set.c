@@ -1,6 +1,7 @@
 /* Email/set (RFC 8621 4.6). A change to an Email is planned and checked as a whole, and then carried out by IMAP's commands Append,
  * StoreFlags, Copy and Expunge, which can no longer fail. So quotas, legal hold, undelete and spam training apply as they do there.
  * Applier thread. */
+#include "base/numbers.h"
 #include "store/apply/email_state.h"
 #include "store/apply/sending_allowance.h"
 #include "store/tables/email_keywords.h"
@@ -39,14 +40,6 @@ static struct uid_set one_uid(struct uid_range *range, uint32_t uid)
 {
     *range = (struct uid_range){uid, uid};
     return (struct uid_set){.ranges = range, .n = 1};
-}
-
-static bool has_id(const uint64_t *ids, size_t n, uint64_t id)
-{
-    for (size_t i = 0; i < n; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
 }
 
 /* ---- what there is ---- */
@@ -181,8 +174,8 @@ static int mailboxes_plan(struct store *s, struct plan *p)
     for (size_t i = 0; i < p->copy_n; i++) {
         struct mailbox *m = p->copy[i].mailbox;
         p->copy[i].stays =
-            !c->destroy && (has_id(c->add_mailboxes, c->n_add_mailboxes, m->id) ||
-                            !(c->replace_mailboxes || has_id(c->remove_mailboxes, c->n_remove_mailboxes, m->id)));
+            !c->destroy && (u64_is_among(m->id, c->add_mailboxes, c->n_add_mailboxes) ||
+                            !(c->replace_mailboxes || u64_is_among(m->id, c->remove_mailboxes, c->n_remove_mailboxes)));
         if (!p->copy[i].stays && (mailbox_rights(s, m) & MOVE_RIGHTS) != MOVE_RIGHTS)
             return ERR_DENIED;
         p->leaving += !p->copy[i].stays;
@@ -228,7 +221,7 @@ static int snooze_check(const struct store *s, const struct plan *p, const struc
         return 0;
     if (s->actor && s->actor != a->id)
         return ERR_DENIED;
-    bool is_there = has_id(p->change->add_mailboxes, p->change->n_add_mailboxes, snooze->mailbox);
+    bool is_there = u64_is_among(snooze->mailbox, p->change->add_mailboxes, p->change->n_add_mailboxes);
     for (size_t i = 0; i < p->copy_n; i++)
         is_there |= p->copy[i].stays && p->copy[i].mailbox->id == snooze->mailbox;
     return !snooze->until_ms || (snooze->until_ms > 0 && is_there && snooze->mailbox != a->r.inbox) ? 0 : ERR_CONFLICT;

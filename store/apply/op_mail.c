@@ -1,3 +1,4 @@
+#include "base/numbers.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/probe.h"
 #include "store/apply/sending_allowance.h"
@@ -121,14 +122,6 @@ int deliver_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
     return rc == 0 && d->enqueue ? enqueue_check(s, d, metered, why_r) : rc;
 }
 
-bool has_account(const uint64_t *list, size_t n, uint64_t account)
-{
-    for (size_t i = 0; i < n; i++)
-        if (list[i] == account)
-            return true;
-    return false;
-}
-
 /* have: who has it already; a retry is answered as the first time. r: told where it lies, or NULL. */
 uint64_t accounts_deliver(struct store *s, const Merlion__Deliver *d, const uint64_t *have, size_t have_n,
                           int32_t *status, Merlion__Result *r)
@@ -143,7 +136,7 @@ uint64_t accounts_deliver(struct store *s, const Merlion__Deliver *d, const uint
             continue;
         }
         status[i] = 0;
-        if (has_account(have, have_n, d->accounts[i]))
+        if (u64_is_among(d->accounts[i], have, have_n))
             continue;
         struct given given = {0};
         status[i] = deliver_one(s, d, i, msg, &given);
@@ -168,7 +161,7 @@ uint64_t deliver_run(struct store *s, Merlion__Deliver *d, int32_t *status, Merl
     uint64_t references = accounts_deliver(s, d, have, have_n, status, told);
     retry_remember(s, d, status);
     uint64_t item = d->enqueue ? enqueue_run(s, d, r, &references) : 0;
-    if (references && has_account(d->accounts, d->n_accounts, PROBE_ACCOUNT))
+    if (references && u64_is_among(PROBE_ACCOUNT, d->accounts, d->n_accounts))
         batch_content_add_uncounted(s, d->body, references);
     else if (references)
         batch_content_add(s, d->body, references);

@@ -1,11 +1,7 @@
 /* The commands of tiering (store/tiering.h). They are safe in any order and from any node, so a deposed leader that is
  * still uploading can do no harm. Applier thread. */
 #include "store/apply/tiering_state.h"
-
-static struct slice bytes_of(ProtobufCBinaryData d)
-{
-    return slice_make(d.data, d.len);
-}
+#include "store/binary.h"
 
 void op_tiering_set(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
@@ -24,8 +20,8 @@ void op_tiering_set(struct store *s, const Merlion__Command *c, Merlion__Result 
         return;
     t.version++;
     t.enabled = set->enabled;
-    t.bucket = bytes_of(set->bucket);
-    t.keys = bytes_of(set->keys);
+    t.bucket = binary_slice(set->bucket);
+    t.keys = binary_slice(set->keys);
     if (!t.enabled)
         t.horizon = 0;
     if (set->rewrite)
@@ -160,7 +156,7 @@ void op_pack_upkeep(struct store *s, const Merlion__Command *c, Merlion__Result 
         return;
     }
     for (size_t i = 0; i < u->n_lingering; i++) {
-        struct slice hash = bytes_of(u->lingering[i]);
+        struct slice hash = binary_slice(u->lingering[i]);
         struct slice v;
         struct linger_record linger;
         if (hash.n == BODY_HASH_SIZE && batch_get(s, TABLE_LINGER, hash, &v) && record_linger_read(v, &linger) &&
@@ -204,7 +200,7 @@ void op_body_recall(struct store *s, const Merlion__Command *c, Merlion__Result 
     for (size_t i = 0; i < recall->n_bodies; i++) {
         struct store_content content;
         struct location_record was;
-        uint64_t id = batch_email_find(s, bytes_of(recall->bodies[i]->hash));
+        uint64_t id = batch_email_find(s, binary_slice(recall->bodies[i]->hash));
         if (!id || !batch_content_get(s, id, &content) || !location_remove(s, id, content.size, &was))
             continue;
         /* Later than any time up to which a collector that saw the body cold would drop it. */

@@ -101,7 +101,6 @@ uint64_t accounts_deliver(struct store *s, const Merlion__Deliver *d, const uint
 bool deliver_brought_any(const Merlion__Result *r);
 struct store_message message_of(struct store *s, const Merlion__Body *body, int64_t internal_ms);
 void message_deliver(struct store *s, struct mailbox *m, struct store_message *msg);
-bool has_account(const uint64_t *list, size_t n, uint64_t account);
 /* The first index of the account in d->accounts, or d->n_accounts. */
 size_t account_mention(const Merlion__Deliver *d, uint64_t account);
 

@@ -1,4 +1,5 @@
 #include "store/apply/queue_state.h"
+#include "store/binary.h"
 
 #include <stdlib.h>
 
@@ -18,11 +19,6 @@ static const int64_t RECENT_MS = 3600 * 1000;
 static bool fingerprint_given(const Merlion__Deliver *d)
 {
     return d->fingerprint.len == FINGERPRINT;
-}
-
-static struct slice fingerprint_of(ProtobufCBinaryData f)
-{
-    return slice_make(f.data, f.len);
 }
 
 /* Accounts have small numbers; addresses elsewhere the upper half. */
@@ -49,7 +45,7 @@ static bool recent_get(struct store *s, const Merlion__Deliver *d, struct recent
 {
     struct slice v;
     *r = (struct recent_record){0};
-    if (!fingerprint_given(d) || !batch_get(s, TABLE_RECENT, fingerprint_of(d->fingerprint), &v))
+    if (!fingerprint_given(d) || !batch_get(s, TABLE_RECENT, binary_slice(d->fingerprint), &v))
         return false;
     if (!record_recent_read(v, r))
         batch_fail(s, ERR_CORRUPT, "recent", 0);
@@ -148,7 +144,7 @@ static void neighbours_drop(struct store *s, struct slice fingerprint)
 
 static void recent_put(struct store *s, const Merlion__Deliver *d, int64_t time_ms, struct slice targets)
 {
-    struct slice v, fingerprint = fingerprint_of(d->fingerprint);
+    struct slice v, fingerprint = binary_slice(d->fingerprint);
     bool known = batch_get(s, TABLE_RECENT, fingerprint, &v);
     if (!known && s->st.recent >= s->recent_max)
         return;
@@ -206,7 +202,7 @@ void retry_remember(struct store *s, const Merlion__Deliver *d, const int32_t *s
     int64_t time_ms = live && s->st.format >= STORE_FORMAT_DURABLE ? r.time_ms - 1 : s->st.time_ms;
     targets_new(d, &r, s->st.format >= STORE_FORMAT_EQUAL_MAILS ? status : NULL, &new);
     targets_merge(r.targets, buf_slice(&new), &targets);
-    neighbours_drop(s, fingerprint_of(d->fingerprint));
+    neighbours_drop(s, binary_slice(d->fingerprint));
     recent_put(s, d, time_ms, buf_slice(&targets));
     buf_close(&new);
     buf_close(&targets);
@@ -223,6 +219,6 @@ void retry_told(struct store *s, const ProtobufCBinaryData *told, size_t n)
 {
     struct slice v;
     for (size_t i = 0; i < n && i < RETRY_TOLD_MAX; i++)
-        if (told[i].len == FINGERPRINT && batch_get(s, TABLE_RECENT, fingerprint_of(told[i]), &v))
-            recent_drop(s, fingerprint_of(told[i]));
+        if (told[i].len == FINGERPRINT && batch_get(s, TABLE_RECENT, binary_slice(told[i]), &v))
+            recent_drop(s, binary_slice(told[i]));
 }

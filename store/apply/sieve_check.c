@@ -1,4 +1,5 @@
 /* Checks of a Deliver's Sieve effects that can refuse the whole command. They run before anything changes. Applier thread. */
+#include "base/numbers.h"
 #include "store/apply/sieve_state.h"
 
 #include <stdlib.h>
@@ -203,7 +204,7 @@ bool sieve_conflicts(struct store *s, const Merlion__Deliver *d, Merlion__Result
     size_t served_n;
     const uint64_t *served = retry_served(s, d, &served_n);
     for (size_t i = 0; i < d->n_sieve; i++) {
-        if (!is_outdated(s, d->sieve[i]) || has_account(served, served_n, d->sieve[i]->account))
+        if (!is_outdated(s, d->sieve[i]) || u64_is_among(d->sieve[i]->account, served, served_n))
             continue;
         if (r->n_sieve == 0)
             sieve_results_init(s, r, d->n_sieve);

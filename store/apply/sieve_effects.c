@@ -1,5 +1,6 @@
 /* Applies the Sieve effects of a Deliver: fileinto, redirects, replies and the fallback. An effect that fails is reported in
  * the result and affects no other account. Applier thread. */
+#include "base/numbers.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/sieve_state.h"
 #include "store/safe_defaults.h"
@@ -306,7 +307,7 @@ static void level_deliver(struct run *run, Merlion__Deliver *d, Merlion__Result 
     if (references) /* before any other body takes the email id that those copies were given */
         body_reference(run, d->body, references);
     for (size_t i = 0; i < d->n_sieve; i++) {
-        if (has_account(served, served_n, d->sieve[i]->account))
+        if (u64_is_among(d->sieve[i]->account, served, served_n))
             r->sieve[i]->status = ERR_EXISTS;
         else
             scripted_deliver(run, d, i, r);

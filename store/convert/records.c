@@ -1,6 +1,7 @@
 /* Converts the records of the unnumbered format, table by table, through the state machine's own batch functions. Indexes
  * and reference counts are rebuilt. Request results are dropped, because no command of the old log is applied again. */
 #include "store/apply/state.h"
+#include "store/binary.h"
 #include "store/convert/internal.h"
 #include "store/tables/fields.h"
 #include "store/tables/queue_schema.h"
@@ -136,11 +137,6 @@ static bool expunge_convert(struct converter *x, struct slice key, struct slice 
 }
 
 /* ---- messages ---- */
-
-static ProtobufCBinaryData binary_of(struct slice s)
-{
-    return (ProtobufCBinaryData){s.n, (uint8_t *)(uintptr_t)s.p};
-}
 
 /* Adds a reference to a body. A body that is new gets the state's next email id. */
 static bool body_refer(struct converter *x, const struct body_hash *hash, uint64_t size)

@@ -1,12 +1,8 @@
 /* Builds the command DavWrite (store/dav_write.h). Any thread. */
+#include "store/binary.h"
 #include "store/dav_write.h"
 
 #include <lz4.h>
-
-static ProtobufCBinaryData bytes_of(struct arena *a, struct slice s)
-{
-    return (ProtobufCBinaryData){s.n, (uint8_t *)arena_str(a, s)};
-}
 
 /* An array of n pointers with room for one more. Its capacity is the next power of two. */
 static void *array_grown(struct arena *a, void *array, size_t n)
@@ -54,7 +50,7 @@ static ProtobufCBinaryData compressed(struct arena *a, struct slice bytes)
     int room = LZ4_compressBound((int)bytes.n);
     char *block = mem_alloc((size_t)room);
     int n = LZ4_compress_default((const char *)bytes.p, block, (int)bytes.n, room);
-    ProtobufCBinaryData data = bytes_of(a, slice_make(block, (size_t)n));
+    ProtobufCBinaryData data = binary_copy(a, slice_make(block, (size_t)n));
     mem_free(block);
     return data;
 }
@@ -68,14 +64,14 @@ Merlion__DavChange *dav_change_put(struct arena *a, Merlion__DavWrite *w, const 
     merlion__dav_item__init(to);
     to->data = compressed(a, bytes);
     to->size = (uint32_t)bytes.n;
-    to->uid = bytes_of(a, item->uid);
+    to->uid = binary_copy(a, item->uid);
     to->etag = dav_etag_of(bytes, arena_alloc(a, DAV_ETAG_SIZE));
     to->schedule_tag = arena_str(a, item->schedule_tag);
     to->component = item->component;
     to->flags = item->flags;
     to->start_s = item->start_s < item->end_s ? item->start_s : item->end_s;
     to->end_s = item->start_s < item->end_s ? item->end_s : item->start_s;
-    to->summary = bytes_of(a, item->summary);
+    to->summary = binary_copy(a, item->summary);
     to->modified_ms = item->modified_ms;
     return c;
 }
@@ -87,7 +83,7 @@ void dav_change_property(struct arena *a, Merlion__DavChange *c, struct slice na
     p->name = arena_str(a, name);
     p->gone = !value;
     if (value)
-        p->value = bytes_of(a, *value);
+        p->value = binary_copy(a, *value);
     c->properties = array_grown(a, c->properties, c->n_properties);
     c->properties[c->n_properties++] = p;
 }

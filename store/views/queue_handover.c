@@ -1,5 +1,6 @@
 /* What the queue handover reads. Any thread. */
 #include "store/attributes.h"
+#include "store/binary.h"
 #include "store/command.pb-c.h"
 #include "store/tables/global_id_schema.h"
 #include "store/tables/queue_domain.h"
@@ -60,11 +61,6 @@ bool store_handover_is_pending(struct store_view *v, uint64_t cluster)
     return store_handover_scans(v) || (store_parked_next(v, &at) && at.cluster == cluster);
 }
 
-static ProtobufCBinaryData data_copy(struct arena *a, struct slice bytes)
-{
-    return (ProtobufCBinaryData){bytes.n, (uint8_t *)arena_str(a, bytes)};
-}
-
 static Merlion__Body *body_export(struct store_view *v, struct arena *a, const struct store_queue_item *i)
 {
     struct store_content content;
@@ -73,9 +69,9 @@ static Merlion__Body *body_export(struct store_view *v, struct arena *a, const s
         return NULL;
     Merlion__Body *body = arena_alloc(a, sizeof *body);
     merlion__body__init(body);
-    body->hash = data_copy(a, key_hash(&i->hash));
+    body->hash = binary_copy(a, key_hash(&i->hash));
     body->size = i->size;
-    body->summary = data_copy(a, summary);
+    body->summary = binary_copy(a, summary);
     return body;
 }
 
@@ -101,10 +97,10 @@ Merlion__HandoverLeg *store_parked_export(struct store_view *v, struct arena *a,
     out->domain = arena_str(a, store_queue_domain(v, a, at->item, at->leg));
     out->body = body_export(v, a, &i);
     record_queue_item_write(&record, &i);
-    out->item_record = data_copy(a, buf_slice(&record));
+    out->item_record = binary_copy(a, buf_slice(&record));
     buf_clear(&record);
     record_queue_leg_write(&record, &l);
-    out->leg_record = data_copy(a, buf_slice(&record));
+    out->leg_record = binary_copy(a, buf_slice(&record));
     buf_close(&record);
     return out->body ? out : NULL;
 }

@@ -32,7 +32,7 @@ static void part_check(struct slice message, const json_t *email, const json_t *
     struct buf blob = {0};
     ENSURE(list_has(email, "textBody", part) || list_has(email, "htmlBody", part) ||
            list_has(email, "attachments", part));
-    ENSURE(jmap_blob_id_parse(jmap_slice(json_object_get(part, "blobId")), &id));
+    ENSURE(jmap_blob_id_parse(json_slice(json_object_get(part, "blobId")), &id));
     jmap_blob_decoder_init(&decoder, &id);
     jmap_blob_decoder_feed(&decoder, slice_from(message, id.layers[0].at), true, &blob);
     ENSURE(buf_len(&blob) == (size_t)json_integer_value(json_object_get(part, "size")));
@@ -47,8 +47,8 @@ static void truncation_check(json_t *whole_values, const json_t *cut_values, siz
     json_object_foreach(whole_values, id, value)
     {
         const json_t *cut_value = json_object_get(cut_values, id);
-        struct slice whole = jmap_slice(json_object_get(value, "value"));
-        struct slice cut = jmap_slice(json_object_get(cut_value, "value"));
+        struct slice whole = json_slice(json_object_get(value, "value"));
+        struct slice cut = json_slice(json_object_get(cut_value, "value"));
         ENSURE(cut.n <= max && slice_eq(cut, slice_first(whole, cut.n)));
         ENSURE(json_is_true(json_object_get(cut_value, "isTruncated")) == (whole.n > max));
     }

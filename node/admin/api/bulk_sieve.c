@@ -2,16 +2,11 @@
 #include "node/admin/api/bulk.h"
 
 #include "base/base64.h"
-#include "base/json.h"
+#include "base/json_string.h"
 #include "base/utf8.h"
 #include "store/sieve.h"
 
 #define CHANGED_HINT "read the script again"
-
-static struct slice string_slice(const json_t *value)
-{
-    return slice_make(json_string_value(value), json_string_length(value));
-}
 
 static json_t *chunk_arguments(const struct api_coroutine *co, size_t offset)
 {
@@ -105,13 +100,13 @@ static int wanted_take(json_t *args, struct buf *wanted, struct err_detail *e)
 
     if ((text && encoded) || !json_is_string(text ? text : encoded))
         return err_set(e, ERR_INVALID, "specify either text or base64, as a string");
-    int rc = encoded ? base64_decode(string_slice(encoded), STORE_SCRIPT_MAX, wanted) : 0;
+    int rc = encoded ? base64_decode(json_slice(encoded), STORE_SCRIPT_MAX, wanted) : 0;
     if (rc == ERR_TOOBIG || json_string_length(text) > STORE_SCRIPT_MAX)
         return err_set(e, ERR_TOOBIG, "the script is larger than 1 MiB");
     if (rc != 0)
         return err_set(e, ERR_INVALID, "base64 is not valid base64");
     if (text)
-        buf_append_slice(wanted, string_slice(text));
+        buf_append_slice(wanted, json_slice(text));
     return 0;
 }
 

@@ -1,6 +1,7 @@
 #include "node/admin/bulk/apply_attributes.h"
 
 #include "base/arena_take.h"
+#include "base/json_string.h"
 #include "node/admin/bulk/apply_record.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/bulk/attribute_fields.h"
@@ -91,11 +92,6 @@ struct field_plan {
     bool has_values;  /* the field is neither null nor empty */
     struct buf edits; /* struct edit */
 };
-
-static struct slice stored_slice(const json_t *value)
-{
-    return slice_make(json_string_value(value), json_string_length(value));
-}
 
 /* entry NULL: the field has a single value. False: the error is recorded. */
 static bool wanted_add(struct field_plan *p, const char *entry, const json_t *given)
@@ -202,7 +198,7 @@ static bool stored_compare(void *arg, struct slice name, struct slice value)
     const json_t *wanted = json_object_get(p->wanted, key);
     if (!wanted)
         edit_add(p, name, value, SLICE_LITERAL(""));
-    else if (slice_eq(stored_slice(wanted), value))
+    else if (slice_eq(json_slice(wanted), value))
         json_object_del(p->wanted, key);
     mem_free(key);
     return true;
@@ -223,7 +219,7 @@ static void edits_find(struct field_plan *p, struct store_view *v)
     for (void *at = json_object_iter(p->wanted); at; at = json_object_iter_next(p->wanted, at))
         edit_add(p, slice_str(json_object_iter_key(at)),
                  exists ? attribute_value(v, scope.owner, json_object_iter_key(at)) : SLICE_LITERAL(""),
-                 stored_slice(json_object_iter_value(at)));
+                 json_slice(json_object_iter_value(at)));
     const struct edit *edits = (const struct edit *)buf_slice(&p->edits).p;
     for (size_t i = 0; exists && i < buf_slice(&p->edits).n / sizeof *edits; i++)
         preview_attribute(&p->a->preview, &(struct attribute_edit){scope.owner, edits[i].name, edits[i].value});
@@ -270,7 +266,7 @@ static void edit_describe(const struct attribute_field *f, const struct edit *e,
     json_t *value = value_json(f, e->value);
     char *text = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
     buf_append_byte(out, f->entry_read ? '=' : ' ');
-    admin_text_append(out, slice_first(text ? slice_str(text) : stored_slice(value), VALUE_SHOWN));
+    admin_text_append(out, slice_first(text ? slice_str(text) : json_slice(value), VALUE_SHOWN));
     free(text);
     json_decref(value);
 }
@@ -322,7 +318,7 @@ static bool objection_show(struct field_plan *p, struct store_view *v)
     struct store_account account;
     if (!f->objection || !wanted || store_account_find(v, slice_str(p->item->name), &account) != 0)
         return false;
-    const char *why = f->objection(v, &account, stored_slice(wanted));
+    const char *why = f->objection(v, &account, json_slice(wanted));
     if (why)
         buf_printf(&p->a->shown, "  user %s: \"%s\" is ignored: %s\n", p->item->name, f->name, why);
     p->a->ignored += why != NULL;

@@ -10,7 +10,7 @@ static void answer(struct admin_call *c, const json_t *run)
 {
     json_t *report = drill_report(run);
     const json_t *text;
-    if (!drill_text_is(report, "error", ""))
+    if (!json_member_is(report, "error", ""))
         admin_note(report, json_sprintf("Stopped: %s", json_get_text(report, "error")));
     for (size_t i = 0; (text = json_array_get(json_object_get(report, "not_rehearsed"), i)); i++)
         admin_note(report, json_sprintf("Not rehearsed: %s.", json_string_value(text)));
@@ -75,9 +75,9 @@ ADMIN_COROUTINE(drill_foresee)
     if (!plan_make(c, &run, &stored, &refusal))
         return;
     for (size_t i = 0; (step = json_array_get(json_object_get(run, "steps"), i)); i++) {
-        bool is_away = drill_text_is(step, "kind", "away");
+        bool is_away = json_member_is(step, "kind", "away");
         stops += is_away ? json_array_size(json_object_get(step, "nodes")) : 0;
-        moves += drill_text_is(step, "balancer", "") ? 0 : 1U + is_away;
+        moves += json_member_is(step, "balancer", "") ? 0 : 1U + is_away;
         seconds += is_away ? AWAY_S : SERVE_S;
     }
     effect_add(

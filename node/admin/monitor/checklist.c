@@ -2,7 +2,7 @@
 #include "node/admin/monitor/checklist.h"
 
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_string.h"
 #include "node/admin/domains/publish.h"
 #include "node/admin/steps.h"
 #include "node/core/backup/bucket_state.h"
@@ -47,27 +47,22 @@ static json_t *problem_row(const json_t *status, const char *prefix, const char 
     return NULL;
 }
 
-static bool field_is(const json_t *object, const char *key, const char *value)
-{
-    return strcmp(json_get_text(object, key), value) == 0;
-}
-
 static json_t *nodes_check(struct admin_call *c, struct store_view *v, const json_t *status)
 {
     const json_t *members = json_object_get(status, "members"), *m, *other = NULL;
     unsigned up = 0;
     (void)v;
     for (size_t i = 0; (m = json_array_get(members, i)); i++) {
-        if (field_is(m, "role", "voter") && !field_is(m, "state", "ok"))
+        if (json_member_is(m, "role", "voter") && !json_member_is(m, "state", "ok"))
             return TODO("mailctl status", "%s is not ready: %s", json_get_text(m, "name"), json_get_text(m, "state"));
-        up += field_is(m, "role", "voter");
-        if (field_is(m, "role", "invited") || (!other && !field_is(m, "role", "voter")))
+        up += json_member_is(m, "role", "voter");
+        if (json_member_is(m, "role", "invited") || (!other && !json_member_is(m, "role", "voter")))
             other = m;
     }
     if (up >= VOTERS_MIN)
         return DONE("%u voters are up", up);
     const char *name = json_get_text(other, "name");
-    if (field_is(other, "role", "invited"))
+    if (json_member_is(other, "role", "invited"))
         return TODO("merlion-setup --join --inherit", "%s is invited and has yet to join: run the next step there",
                     name);
     return TODO(json_array_size(members) < VOTERS_MIN ? "mailctl node add NAME HOST:7450"
@@ -107,7 +102,8 @@ static json_t *chains_check(struct admin_call *c, const json_t *status, const st
     const json_t *m;
     for (size_t i = 0; (m = json_array_get(json_object_get(status, "members"), i)); i++) {
         const char *name = json_get_text(m, "name");
-        if (field_is(m, "role", "invited") || json_is_false(json_object_get(json_object_get(m, "duties"), "clients")))
+        if (json_member_is(m, "role", "invited") ||
+            json_is_false(json_object_get(json_object_get(m, "duties"), "clients")))
             continue;
         const struct slice chain = admin_chains_read(q, strtoull(json_get_text(m, "id"), NULL, 10)).clients;
         if (chain.n == 0)
@@ -167,7 +163,7 @@ static json_t *domain_row(struct admin_call *c, const char *name)
     if (admin_invoke(c, &c->principal, "domain check", json_pack("{s:s}", "name", name), &check, &e))
         return UNKNOWN(next, "cannot check %s: %s", name, e.text);
     for (size_t i = 0; (finding = json_array_get(json_object_get(check, "records"), i)); i++)
-        is_signed |= field_is(finding, "type", "DKIM");
+        is_signed |= json_member_is(finding, "type", "DKIM");
     if (!is_signed)
         return TODO(STEP(c, "mailctl domain sign %s", name), "%s has no DKIM keys", name);
     const long long faults = json_get_int(check, "missing") + json_get_int(check, "wrong");
@@ -212,7 +208,7 @@ static json_t *filter_check(struct admin_call *c, struct store_view *v, const js
     if (setting_equals(v, SETTING_FILTER_EXPECTED, "no"))
         return SKIPPED("filter.expected is no");
     for (size_t i = 0; (one = json_array_get(json_object_get(status, "notices"), i)); i++)
-        if (field_is(one, "code", "no-spam-filter"))
+        if (json_member_is(one, "code", "no-spam-filter"))
             return TODO("merlion-setup --spam-filter",
                         "%s%s no spam filter: run the next step there, and restart maild",
                         json_string_value(json_array_get(json_object_get(one, "nodes"), 0)),
@@ -220,7 +216,7 @@ static json_t *filter_check(struct admin_call *c, struct store_view *v, const js
     json_t *row = problem_row(status, "filter-", "mailctl status");
     row = row ? row : problem_row(status, "milter-", "mailctl status");
     for (size_t i = 0; !row && (one = json_array_get(json_object_get(status, "members"), i)); i++)
-        if (!field_is(one, "role", "invited") && json_is_null(json_object_get(one, "uptime_ms")))
+        if (!json_member_is(one, "role", "invited") && json_is_null(json_object_get(one, "uptime_ms")))
             row = UNKNOWN("mailctl status", "%s does not respond", json_get_text(one, "name"));
     return row ? row : DONE("every node that accepts mail has a filter");
 }
@@ -245,7 +241,7 @@ static json_t *alerts_check(struct admin_call *c, struct store_view *v, const js
         if (json_get_string(channel, "test_error"))
             return TODO("mailctl alert test", "the test alert to %s failed: %s", json_get_text(channel, "name"),
                         json_get_text(channel, "test_error"));
-        if (!outside && !field_is(channel, "kind", "mailbox"))
+        if (!outside && !json_member_is(channel, "kind", "mailbox"))
             outside = channel;
     }
     if (setting_value(v, SETTING_HEARTBEAT_URL).n > 0 && !setting_equals(v, SETTING_PROBE, "yes"))
@@ -354,7 +350,7 @@ static void drill_suggest(struct admin_call *c, const json_t *status, json_t *re
     if (!v || json_array_size(json_object_get(status, "members")) < VOTERS_MIN)
         return;
     const json_t *latest = admin_own(c, drill_record_read(v, NULL, NULL));
-    if (!field_is(latest, "state", "passed") && !drill_is_running(latest))
+    if (!json_member_is(latest, "state", "passed") && !drill_is_running(latest))
         admin_note(result,
                    json_sprintf("Suggested: rehearse failover%s with mailctl cluster drill",
                                 latest ? " again, as the last drill has not passed," : " before users depend on it,"));
@@ -418,7 +414,7 @@ ADMIN_COROUTINE(checklist)
         row = row ? row : UNKNOWN("mailctl status", "the result is not valid text");
         json_object_set_new(row, "item", json_string(items[i].name));
         json_array_append_new(rows, row);
-        if (field_is(row, "next", ""))
+        if (json_member_is(row, "next", ""))
             continue;
         if (left++ == 0)
             admin_note(result, json_string("Next steps:"));

@@ -1,6 +1,6 @@
 #include "node/core/runtime/local_attributes.h"
 
-#include "base/json.h"
+#include "base/json_string.h"
 #include "store/attribute_value.h"
 
 #include <inttypes.h>
@@ -17,11 +17,6 @@ static const char *key_of(uint64_t account, const char *name, char key_r[KEY_SIZ
 {
     (void)snprintf(key_r, KEY_SIZE, "%" PRIu64 " %s", account, name);
     return key_r;
-}
-
-static struct slice bytes_of(const json_t *value)
-{
-    return slice_make(json_string_value(value), json_string_length(value));
 }
 
 void local_attributes_open(void)
@@ -41,7 +36,7 @@ void local_attributes_close(const char *name, void (*each)(void *arg, uint64_t a
         char *rest;
         const uint64_t account = strtoull(json_object_iter_key(at), &rest, 10);
         if (strcmp(rest + 1, name) == 0)
-            each(arg, account, bytes_of(json_object_iter_value(at)));
+            each(arg, account, json_slice(json_object_iter_value(at)));
     }
     json_decref(all);
 }
@@ -55,7 +50,7 @@ struct slice local_attribute_get(struct store_view *v, struct arena *a, uint64_t
     pthread_mutex_lock(&lock);
     const json_t *local = json_object_get(values, key_of(account, name, key));
     if (local)
-        value = arena_copy(a, bytes_of(local));
+        value = arena_copy(a, json_slice(local));
     pthread_mutex_unlock(&lock);
     return value;
 }
@@ -65,7 +60,7 @@ int local_attribute_replace(uint64_t account, const char *name, struct slice bef
     char key[KEY_SIZE];
     pthread_mutex_lock(&lock);
     const json_t *local = json_object_get(values, key_of(account, name, key));
-    const int rc = !values ? ERR_UNAVAILABLE : local && !slice_eq(bytes_of(local), before) ? ERR_CONFLICT : 0;
+    const int rc = !values ? ERR_UNAVAILABLE : local && !slice_eq(json_slice(local), before) ? ERR_CONFLICT : 0;
     if (rc == 0)
         json_object_set_new_nocheck(values, key, json_stringn_nocheck(after.n ? (const char *)after.p : "", after.n));
     pthread_mutex_unlock(&lock);

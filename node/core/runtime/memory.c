@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "base/log.h"
+#include "base/numbers.h"
 #include "base/slice.h"
 
 #include <fcntl.h>
@@ -21,11 +22,6 @@ static uint64_t taken(void)
     if (f)
         fclose(f);
     return (resident - shared) * (uint64_t)sysconf(_SC_PAGESIZE);
-}
-
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* UINT64_MAX: no such file, or "max". */
@@ -49,7 +45,7 @@ static uint64_t hierarchy_limit(const char *root, const char *mount, struct slic
             continue;
         int n = snprintf(path, sizeof path, "%s%s%.*s/%s", root, mount, (int)end, (const char *)group.p, file);
         if (n < (int)sizeof path)
-            limit = lower(limit, limit_read(path));
+            limit = u64_min(limit, limit_read(path));
     }
     return limit;
 }
@@ -71,8 +67,8 @@ static uint64_t group_limit(const char *root, struct slice line)
     struct slice rest = slice_from(line, slice_find(line, ':') + 1);
     struct slice controllers = slice_first(rest, slice_find(rest, ':')), group = slice_from(rest, controllers.n + 1);
     if (controllers.n == 0)
-        return lower(hierarchy_limit(root, "/sys/fs/cgroup", group, "memory.max"),
-                     hierarchy_limit(root, "/sys/fs/cgroup", group, "memory.high"));
+        return u64_min(hierarchy_limit(root, "/sys/fs/cgroup", group, "memory.max"),
+                       hierarchy_limit(root, "/sys/fs/cgroup", group, "memory.high"));
     if (has_memory_controller(controllers))
         return hierarchy_limit(root, "/sys/fs/cgroup/memory", group, "memory.limit_in_bytes");
     return UINT64_MAX;
@@ -88,14 +84,14 @@ uint64_t memory_cgroup_limit(const char *root)
     if (!f)
         return limit;
     while (fgets(line, sizeof line, f))
-        limit = lower(limit, group_limit(root, slice_make(line, strcspn(line, "\n"))));
+        limit = u64_min(limit, group_limit(root, slice_make(line, strcspn(line, "\n"))));
     fclose(f);
     return limit;
 }
 
 uint64_t memory_available(void)
 {
-    return lower(uv_get_total_memory(), memory_cgroup_limit(""));
+    return u64_min(uv_get_total_memory(), memory_cgroup_limit(""));
 }
 
 uint64_t memory_mark_default(void)

@@ -4,6 +4,7 @@
 #include "base/escape.h"
 #include "base/split.h"
 #include "base/utf8.h"
+#include "store/binary.h"
 
 enum { SALT_SIZE = 16 };
 #define PREVIOUS "previous" /* the name of no command */
@@ -106,11 +107,6 @@ void audit_note_read(const struct note_view *note, struct arena *a, struct audit
     buf_close(&t.whole);
 }
 
-static ProtobufCBinaryData data_of(struct slice s)
-{
-    return (ProtobufCBinaryData){s.n, (uint8_t *)(uintptr_t)s.p};
-}
-
 Merlion__AuditEvent *audit_note_pack(const struct note_view *note, struct arena *a)
 {
     struct audit_record r;
@@ -119,13 +115,13 @@ Merlion__AuditEvent *audit_note_pack(const struct note_view *note, struct arena 
     merlion__audit_event__init(e);
     e->id = r.id;
     e->time_ms = r.time_ms;
-    e->who = data_of(r.who);
-    e->client = data_of(r.client);
-    e->command = data_of(r.command);
-    e->outcome = data_of(r.outcome);
-    e->detail = data_of(r.detail);
-    e->domains = data_of(r.domains);
-    e->keys = data_of(r.keys);
+    e->who = binary_of(r.who);
+    e->client = binary_of(r.client);
+    e->command = binary_of(r.command);
+    e->outcome = binary_of(r.outcome);
+    e->detail = binary_of(r.detail);
+    e->domains = binary_of(r.domains);
+    e->keys = binary_of(r.keys);
     e->minor = note_field_find(note, NOTE_MINOR).number != 0;
     return e;
 }
@@ -137,7 +133,7 @@ void audit_previous_add(Merlion__AuditEvent *e, struct arena *a, const char *set
     buf_append_slice(&text, value);
     struct slice detail = detail_make(a, buf_slice(&text));
     if (detail.n <= AUDIT_TEXT_MAX && utf8_valid(detail) && slice_find(detail, 0) == detail.n)
-        e->detail = data_of(detail);
+        e->detail = binary_of(detail);
     buf_close(&text);
 }
 

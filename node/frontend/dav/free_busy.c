@@ -170,7 +170,7 @@ static void absence_add(struct busy *b)
     if (store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = b->owner.id}, &sieve) != 0 ||
         !sieve.vacation || store_vacation_get(v, sieve.vacation, &reply) != 0 || room_get(v, b->owner.id, NULL))
         return;
-    int64_t start = ical_max(reply.from_ms, replication_clock_ms(b->request->base.frame.services->replication)) / 1000;
+    int64_t start = i64_max(reply.from_ms, replication_clock_ms(b->request->base.frame.services->replication)) / 1000;
     struct ical_instance away = {.start = start,
                                  .end = reply.until_ms ? reply.until_ms / 1000 : start + ICAL_DAY_S,
                                  .busy = ICAL_BUSY_UNAVAILABLE};

@@ -144,7 +144,7 @@ static bool change_take(void *arg, struct slice name, const struct dav_item *ite
 static bool level_check(struct dav_request *r)
 {
     struct slice level = xml_value(xml_child(r->xml, "D:sync-level"));
-    return level.n == 0 || ical_name_is_among(level, "1 infinite infinity") ||
+    return level.n == 0 || words_have("1 infinite infinity", level) ||
            dav_refuse(r, 400, "sync-level must be 1 or infinite");
 }
 

@@ -55,9 +55,8 @@ static bool is_stored_format(const struct xml_node *data, bool is_card)
 {
     struct slice type = slice_str(xml_attribute(data, "content-type"));
     struct slice version = slice_str(xml_attribute(data, "version"));
-    return (!type.n ||
-            ical_name_is_among(slice_trim(ical_split(&type, ';')), is_card ? "text/vcard" : "text/calendar")) &&
-           (!version.n || ical_name_is_among(version, is_card ? "2.1 3.0 4.0" : "2.0"));
+    return (!type.n || words_have(is_card ? "text/vcard" : "text/calendar", slice_trim(ical_split(&type, ';')))) &&
+           (!version.n || words_have(is_card ? "2.1 3.0 4.0" : "2.0", version));
 }
 
 bool dav_listing_begin(struct dav_request *r, struct dav_listing *l)

@@ -40,7 +40,7 @@ static void outcome_report(struct jmap_context *x, const struct jmap_method *m)
         (x->call.has_written || slice_istarts(slice_str(type), SLICE_LITERAL("server"))))
         log_event(LOG_INFO, "jmap call failed", LOG_S("session", x->request.session_id),
                   LOG_S("user", x->request.address), LOG_S("method", m->name ? m->name : ""), LOG_S("type", type),
-                  LOG_B("reason", jmap_slice(json_object_get(x->call.error, "description"))));
+                  LOG_B("reason", json_slice(json_object_get(x->call.error, "description"))));
 }
 
 /* Calls share a view until one of them writes, so that a /query and the /get that follows see the same state. */

@@ -46,7 +46,7 @@ static size_t reads_upcoming(void *arg, struct body_hash next_r[READ_HINT_MAX])
         return 0;
     store_view_as(v, jmap_user(r->call));
     for (size_t i = 0; i < json_array_size(r->ids) && n < READ_HINT_MAX; i++) {
-        struct slice id = jmap_slice(json_array_get(r->ids, i));
+        struct slice id = json_slice(json_array_get(r->ids, i));
         uint64_t handle = is_later ? store_email_handle(v, jmap_account(r->call), id) : 0;
         if (handle != 0 && store_email_get(v, &scratch, jmap_account(r->call), handle, &e) == 0)
             next_r[n++] = e.hash;

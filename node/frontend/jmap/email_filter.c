@@ -210,7 +210,7 @@ static bool key_count(struct email_filter *f)
 static int64_t bound_ms(const json_t *date)
 {
     int64_t ms = 0;
-    (void)jmap_date_parse(jmap_slice(date), &ms, NULL);
+    (void)jmap_date_parse(json_slice(date), &ms, NULL);
     return ms + (1000 - ms % 1000) % 1000;
 }
 
@@ -230,7 +230,7 @@ static void fact_add(struct email_filter *f, struct search_key *parent, enum con
                                 .condition = condition,
                                 .slot = f->fact_n++,
                                 .number = json_is_true(value) ? 1 : json_integer_value(value),
-                                .keyword.keyword = jmap_slice(value)};
+                                .keyword.keyword = json_slice(value)};
     f->facts = fact;
     key_add(f, parent, SEARCH_KEYWORD)->number = fact->slot;
     if (condition == BEFORE || condition == AFTER)
@@ -269,8 +269,8 @@ static void term_add(struct email_filter *f, struct search_key *parent, enum con
 
 static void text_add(struct email_filter *f, struct search_key *parent, enum condition condition, const json_t *value)
 {
-    struct slice name = jmap_slice(json_array_get(value, 0));
-    struct slice text = jmap_slice(condition == IN_HEADER ? json_array_get(value, 1) : value);
+    struct slice name = json_slice(json_array_get(value, 0));
+    struct slice text = json_slice(condition == IN_HEADER ? json_array_get(value, 1) : value);
     struct buf term = {0};
     enum text_rule rule;
     bool has_term = false;

@@ -89,7 +89,7 @@ static void missing_add(struct jmap_call *c, struct getting *g)
     struct slice stored;
     for (; g->scanned < json_array_size(ids) && g->n < PREVIEWS_STEP && jmap_yield(c); g->scanned++) {
         uint64_t handle =
-            store_email_handle(jmap_view(c), jmap_account(c), jmap_slice(json_array_get(ids, g->scanned)));
+            store_email_handle(jmap_view(c), jmap_account(c), json_slice(json_array_get(ids, g->scanned)));
         if (handle != 0 && handle != g->handles[0] &&
             !store_email_preview(jmap_view(c), jmap_account(c), handle, &stored))
             g->handles[g->n++] = handle;

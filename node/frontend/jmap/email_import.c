@@ -66,7 +66,7 @@ static void email_import(struct jmap_call *c, struct jmap_change *change)
     struct jmap_blob blob;
     if (!e)
         return;
-    bool is_found = jmap_blob_find(c, jmap_account(c), jmap_slice(json_object_get(change->values, "blobId")), &blob);
+    bool is_found = jmap_blob_find(c, jmap_account(c), json_slice(json_object_get(change->values, "blobId")), &blob);
     if (!import_refuse(c, change, is_found ? jmap_blob_survey(c, &blob, &survey) : ERR_NOTFOUND) || jmap_failed(c))
         return;
     if (survey.has_received && json_is_null(json_object_get(change->values, "receivedAt")))

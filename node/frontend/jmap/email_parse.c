@@ -125,7 +125,7 @@ static void blobs_parse(const struct parsing *p, const json_t *ids)
             continue;
         json_object_set_new(seen, json_string_value(id), json_true());
         json_t *email = json_object();
-        int rc = blob_parse(p, jmap_slice(id), email);
+        int rc = blob_parse(p, json_slice(id), email);
         if (rc == 0 && jmap_result_count(c, email))
             json_object_set(parsed, json_string_value(id), email);
         else

@@ -71,7 +71,7 @@ static bool query_init(struct query *q, struct jmap_call *c, const struct jmap_q
         if (by->property < BY_KEYWORD)
             continue;
         q->keywords[i].scope = (enum keyword_scope)(by->property - BY_KEYWORD);
-        q->keywords[i].keyword = jmap_slice(json_object_get(by->json, "keyword"));
+        q->keywords[i].keyword = json_slice(json_object_get(by->json, "keyword"));
         q->uses_threads |= by->property != BY_KEYWORD;
         if (q->keywords[i].keyword.n == 0) {
             jmap_fail(c, "invalidArguments", "a sort by %s needs a keyword", jmap_email_sorts[by->property]);

@@ -202,7 +202,7 @@ void jmap_email_commit(struct jmap_call *c, struct jmap_change **changes, size_t
 Merlion__EmailChange *jmap_email_create_begin(struct jmap_call *c, struct jmap_change *change)
 {
     Merlion__EmailChange *e = change_begin(c, change);
-    if (!jmap_date_parse(jmap_slice(json_object_get(change->values, "receivedAt")), &e->received_ms, NULL))
+    if (!jmap_date_parse(json_slice(json_object_get(change->values, "receivedAt")), &e->received_ms, NULL))
         e->received_ms = replication_clock_ms(jmap_services(c)->replication);
     return change->error ? NULL : e;
 }

@@ -192,7 +192,7 @@ static bool parameters_take(struct reading *r, json_t *parameters, struct smtp_c
 {
     for (void *at = json_object_iter(parameters); at; at = json_object_iter_next(parameters, at)) {
         const json_t *value = json_object_iter_value(at);
-        struct slice name = slice_str(json_object_iter_key(at)), text = jmap_slice(value);
+        struct slice name = slice_str(json_object_iter_key(at)), text = json_slice(value);
         if ((json_is_string(value) || json_is_null(value)) &&
             (to ? rcpt_parameter_take(r, to, name, text) : mail_parameter_take(r, name, text)))
             continue;
@@ -215,7 +215,7 @@ static bool address_is_well_formed(const json_t *address)
 static bool rcpt_read(struct reading *r, json_t *address)
 {
     json_t *parameters = json_object_get(address, "parameters");
-    struct slice given = jmap_slice(json_object_get(address, "email"));
+    struct slice given = json_slice(json_object_get(address, "email"));
     if (!address_is_well_formed(address))
         return jmap_refuse_property(r->change, "envelope",
                                     "each of rcptTo must have an email, and may have parameters");
@@ -243,7 +243,7 @@ static bool json_read(struct reading *r, json_t *envelope)
     json_t *parameters = json_object_get(from, "parameters");
     if (json_object_size(envelope) != 2 || !address_is_well_formed(from) || !json_is_array(to))
         return jmap_refuse_property(r->change, "envelope", "an envelope must have mailFrom and rcptTo");
-    struct slice given = jmap_slice(json_object_get(from, "email"));
+    struct slice given = json_slice(json_object_get(from, "email"));
     const char *sender = given.n ? jmap_address_parse(&r->call->arena, given) : "";
     if (!sender)
         return jmap_refuse_property(r->change, "envelope", "mailFrom is not a valid email address");

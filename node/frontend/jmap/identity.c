@@ -54,7 +54,7 @@ static bool default_check(void *arg, const struct store_object *o)
 {
     struct survey *s = arg;
     json_t *record = jmap_object_parse(o);
-    if (store_address_belongs(s->view, s->user, jmap_slice(json_object_get(record, "email"))))
+    if (store_address_belongs(s->view, s->user, json_slice(json_object_get(record, "email"))))
         s->kept++;
     else
         buf_put_u64(&s->stale, o->id);
@@ -94,10 +94,10 @@ static json_t *default_name(struct jmap_call *c, struct slice address)
 /* After the user or the domain was renamed, the user's own identity has the name and signatures of the one before. */
 static void default_create(struct jmap_call *c, json_t *address, json_t *last_own)
 {
-    struct jmap_object o = {.type = EMAIL_TYPE_IDENTITY, .id = default_id(jmap_slice(address))};
-    o.value = json_pack("{s:o, s:O, s:n, s:n, s:s, s:s}", "name", default_name(c, jmap_slice(address)), "email",
+    struct jmap_object o = {.type = EMAIL_TYPE_IDENTITY, .id = default_id(json_slice(address))};
+    o.value = json_pack("{s:o, s:O, s:n, s:n, s:s, s:s}", "name", default_name(c, json_slice(address)), "email",
                         address, "replyTo", "bcc", "textSignature", "", "htmlSignature", "");
-    if (slice_eq(jmap_slice(address), slice_str(jmap_user_address(c)))) {
+    if (slice_eq(json_slice(address), slice_str(jmap_user_address(c)))) {
         json_object_update(o.value, last_own);
         json_object_update_new(o.value,
                                json_pack("{s:O, s:I}", "email", address, OWN_NUMBER, own_number(last_own) + 1));
@@ -172,7 +172,7 @@ static json_t *identity_get(struct jmap_call *c, const char *text, const json_t 
 {
     uint64_t id = jmap_id_parse(JMAP_ID_IDENTITY, text);
     json_t *record = jmap_object_get(c, EMAIL_TYPE_IDENTITY, id, NULL);
-    struct slice address = jmap_slice(json_object_get(record, "email"));
+    struct slice address = json_slice(json_object_get(record, "email"));
     if (record && jmap_wants(wanted, "isShared"))
         json_object_set_new(record, "isShared",
                             json_boolean(store_address_is_shared(jmap_view(c), jmap_user(c), address)));
@@ -184,7 +184,7 @@ static json_t *identity_get(struct jmap_call *c, const char *text, const json_t 
 const char *jmap_identity_address(struct jmap_call *c, const char *id)
 {
     json_t *record = identity_get(c, id, NULL);
-    const char *address = record ? arena_str(&c->arena, jmap_slice(json_object_get(record, "email"))) : NULL;
+    const char *address = record ? arena_str(&c->arena, json_slice(json_object_get(record, "email"))) : NULL;
     json_decref(record);
     return address;
 }
@@ -215,7 +215,7 @@ static void identity_create(struct jmap_call *c, struct jmap_change *change)
 {
     struct backend *b = jmap_backend(c);
     struct jmap_object o = {.type = EMAIL_TYPE_IDENTITY, .value = change->values};
-    const char *address = jmap_address_parse(&c->arena, jmap_slice(json_object_get(change->values, "email")));
+    const char *address = jmap_address_parse(&c->arena, json_slice(json_object_get(change->values, "email")));
     if (!address)
         jmap_refuse_property(change, "email", "this is not a valid email address");
     else if (!b->delivery->sender_allowed(b, jmap_user(c), slice_str(address)))

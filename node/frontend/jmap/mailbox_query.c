@@ -39,7 +39,7 @@ static bool condition_holds(void *arg, const char *name, const json_t *value)
     if (strcmp(name, "role") == 0)
         return text ? role && strcmp(role, text) == 0 : !role;
     if (strcmp(name, "name") == 0)
-        return jmap_text_has(m->name, jmap_slice(value));
+        return jmap_text_has(m->name, json_slice(value));
     return json_is_true(value) == (strcmp(name, "hasAnyRole") == 0 ? role != NULL : m->subscribed);
 }
 

@@ -61,7 +61,7 @@ static bool command_name(struct edit *e, struct slice path, struct slice *name_r
 
 static bool name_read(struct edit *e, struct slice *name_r)
 {
-    struct slice given = jmap_slice(value_of(e, "name"));
+    struct slice given = json_slice(value_of(e, "name"));
     if (given.n == 0 || given.n > JMAP_MAILBOX_NAME_MAX || imap_pattern_read(&e->arena, true, given, name_r) != 0)
         return jmap_refuse_property(e->change, "name", "the name is empty, or longer than maxSizeMailboxName");
     if (slice_find(*name_r, '/') < name_r->n || slice_find(*name_r, 0) < name_r->n)
@@ -149,7 +149,7 @@ static bool holder_find(void *arg, const struct email_mailbox *m)
 static bool role_plan(struct edit *e, const struct email_mailbox *m)
 {
     const json_t *role = value_of(e, "role");
-    struct holder holder = {.use = role ? jmap_mailbox_use(jmap_slice(role)) : m->use};
+    struct holder holder = {.use = role ? jmap_mailbox_use(json_slice(role)) : m->use};
     e->use = (uint8_t)holder.use;
     if (role && m->inbox)
         return jmap_refuse_property(e->change, "role", "the role of the inbox cannot be changed");

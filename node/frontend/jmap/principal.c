@@ -161,7 +161,7 @@ static const char *const no_sorts[] = {NULL};
 static bool condition_holds(void *arg, const char *name, const json_t *value)
 {
     const struct principal_entry *p = arg;
-    struct slice text = jmap_slice(value);
+    struct slice text = json_slice(value);
     char id[2 * LOCAL_MAX + 2];
     if (strcmp(name, "accountIds") == 0)
         return p->account && jmap_strings_have(value, id_of(p, id)) && jmap_account_find(jmap_view(p->call), id);

@@ -67,8 +67,8 @@ static bool body_make(const json_t *keys, const json_t *message, struct buf *out
     struct webpush_keys parsed;
     struct buf plain = {0};
     jmap_json_write(message, json_is_object(keys) ? &plain : out);
-    bool is_made = !json_is_object(keys) || (webpush_keys_parse(jmap_slice(json_object_get(keys, "p256dh")),
-                                                                jmap_slice(json_object_get(keys, "auth")), &parsed) &&
+    bool is_made = !json_is_object(keys) || (webpush_keys_parse(json_slice(json_object_get(keys, "p256dh")),
+                                                                json_slice(json_object_get(keys, "auth")), &parsed) &&
                                              webpush_encrypt(&parsed, buf_slice(&plain), out));
     mem_wipe(&parsed, sizeof parsed);
     buf_close(&plain);

@@ -238,7 +238,7 @@ static unsigned types_of(const json_t *subscription)
     const json_t *names = json_object_get(subscription, "types");
     unsigned types = json_is_array(names) ? 0 : ~0U;
     for (size_t i = 0; i < json_array_size(names); i++)
-        types |= jmap_pushed_bit(jmap_slice(json_array_get(names, i)));
+        types |= jmap_pushed_bit(json_slice(json_array_get(names, i)));
     return types;
 }
 
@@ -256,7 +256,7 @@ static json_t *changes_find(const struct target *t, struct store_view *v, unsign
         bool is_ready = store_email_ready(v, account) == 0;
         for (unsigned i = 0; is_ready && i < JMAP_PUSHED_TYPES; i++)
             if (types >> i & 1 && jmap_pushed_state(v, t->account, account, i, state) &&
-                !slice_eq(jmap_slice(json_object_get(sent, jmap_pushed_name(i))), slice_str(state)))
+                !slice_eq(json_slice(json_object_get(sent, jmap_pushed_name(i))), slice_str(state)))
                 json_object_set_new(states, jmap_pushed_name(i), json_string(state));
         if (json_object_size(states)) {
             buf_printf(&text, "\"%s\":,", id);
@@ -277,7 +277,7 @@ static void inbox_add(struct target *t, struct store_view *v, const json_t *subs
     const json_t *names = json_object_get(subscription, "types");
     bool is_wanted = false;
     for (size_t i = 0; i < json_array_size(names); i++)
-        is_wanted |= slice_eq(jmap_slice(json_array_get(names, i)), SLICE_LITERAL(PUSH_INBOX_TYPE));
+        is_wanted |= slice_eq(json_slice(json_array_get(names, i)), SLICE_LITERAL(PUSH_INBOX_TYPE));
     if (!is_wanted || store_email_ready(v, t->account) != 0)
         return;
     const json_t *sent = json_object_get(t->sent, jmap_account_id(v, t->account, id));
@@ -319,7 +319,7 @@ static const char *authorization_of(const struct target *t, struct store_view *v
     if (!json_object_get(subscription, "generation") || store_account_get(v, t->account, &user) != 0)
         return NULL;
     return push_vapid_authorization(t->sender->services, t->sender->tokens,
-                                    jmap_slice(json_object_get(subscription, "url")), address_domain(user.address));
+                                    json_slice(json_object_get(subscription, "url")), address_domain(user.address));
 }
 
 static void target_send(struct target *t, struct store_view *v, int64_t now_ms)

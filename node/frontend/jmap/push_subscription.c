@@ -79,7 +79,7 @@ bool jmap_push_is_superseded(const struct services *s, struct store_view *v, con
 static int64_t expires_ms(const json_t *subscription)
 {
     int64_t ms = INT64_MAX;
-    return jmap_date_parse(jmap_slice(json_object_get(subscription, "expires")), &ms, NULL) ? ms : INT64_MAX;
+    return jmap_date_parse(json_slice(json_object_get(subscription, "expires")), &ms, NULL) ? ms : INT64_MAX;
 }
 
 /* NULL also if it has ended, or belongs to another credential. */
@@ -155,7 +155,7 @@ static bool subscription_put(struct jmap_call *c, struct jmap_change *change, st
 static bool creation_check(struct jmap_call *c, struct jmap_change *change)
 {
     const json_t *keys = json_object_get(change->values, "keys");
-    const char *why = jmap_push_url_check(jmap_slice(json_object_get(change->values, "url")));
+    const char *why = jmap_push_url_check(json_slice(json_object_get(change->values, "url")));
     struct price price = price_limit(LIMIT_PUSH, CREATES_PER_HOUR, HOUR_MS);
     struct webpush_keys parsed;
     if (!setting_equals(jmap_view(c), SETTING_JMAP_PUSH, "yes"))
@@ -163,8 +163,8 @@ static bool creation_check(struct jmap_call *c, struct jmap_change *change)
     if (why)
         return jmap_refuse_property(change, "url", why);
     if (json_is_object(keys) &&
-        (json_object_size(keys) != 2 || !webpush_keys_parse(jmap_slice(json_object_get(keys, "p256dh")),
-                                                            jmap_slice(json_object_get(keys, "auth")), &parsed)))
+        (json_object_size(keys) != 2 || !webpush_keys_parse(json_slice(json_object_get(keys, "p256dh")),
+                                                            json_slice(json_object_get(keys, "auth")), &parsed)))
         return jmap_refuse_property(change, "keys", "p256dh must be a P-256 public key, and auth have 16 bytes");
     if (json_is_string(json_object_get(change->values, "verificationCode")))
         return jmap_refuse_property(change, "verificationCode", "the server sends the code to the URL");
@@ -198,8 +198,8 @@ static void subscription_create(struct jmap_call *c, struct jmap_change *change)
 static bool code_check(struct jmap_change *change, json_t *subscription)
 {
     const json_t *given = json_object_get(change->values, "verificationCode");
-    struct slice code = jmap_slice(json_object_get(subscription, "code"));
-    if (given && (jmap_slice(given).n != code.n || CRYPTO_memcmp(jmap_slice(given).p, code.p, code.n) != 0))
+    struct slice code = json_slice(json_object_get(subscription, "code"));
+    if (given && (json_slice(given).n != code.n || CRYPTO_memcmp(json_slice(given).p, code.p, code.n) != 0))
         return jmap_refuse_property(change, "verificationCode", "this is not the code that was sent");
     if (given)
         json_object_set_new(subscription, "isVerified", json_true());

@@ -27,15 +27,15 @@ struct terms {
 static void terms_collect(const json_t *filter, bool is_negated, struct terms *t)
 {
     const json_t *operands = json_object_get(filter, "conditions");
-    is_negated ^= slice_eq(jmap_slice(json_object_get(filter, "operator")), SLICE_LITERAL("NOT"));
+    is_negated ^= slice_eq(json_slice(json_object_get(filter, "operator")), SLICE_LITERAL("NOT"));
     for (size_t i = 0; i < json_array_size(operands); i++)
         terms_collect(json_array_get(operands, i), is_negated, t);
     if (is_negated)
         return;
-    jmap_snippet_terms_add(&t->subject, jmap_slice(json_object_get(filter, "text")));
-    jmap_snippet_terms_add(&t->subject, jmap_slice(json_object_get(filter, "subject")));
-    jmap_snippet_terms_add(&t->body, jmap_slice(json_object_get(filter, "text")));
-    jmap_snippet_terms_add(&t->body, jmap_slice(json_object_get(filter, "body")));
+    jmap_snippet_terms_add(&t->subject, json_slice(json_object_get(filter, "text")));
+    jmap_snippet_terms_add(&t->subject, json_slice(json_object_get(filter, "subject")));
+    jmap_snippet_terms_add(&t->body, json_slice(json_object_get(filter, "text")));
+    jmap_snippet_terms_add(&t->body, json_slice(json_object_get(filter, "body")));
 }
 
 static json_t *subject_json(struct slice terms, struct slice summary)

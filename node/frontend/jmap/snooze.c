@@ -17,7 +17,7 @@ static bool value_parse(struct jmap_call *c, json_t *value, Merlion__EmailSnooze
     if (json_object_size(value) != 2 || !mailbox || !jmap_is(until, JMAP_UTC_DATE))
         return false;
     snooze->mailbox = jmap_mailbox_parse(c, jmap_id_resolve(c, mailbox));
-    return jmap_date_parse(jmap_slice(until), &snooze->until_ms, NULL) && snooze->until_ms > 0;
+    return jmap_date_parse(json_slice(until), &snooze->until_ms, NULL) && snooze->until_ms > 0;
 }
 
 Merlion__EmailSnooze *jmap_snooze_parse(struct jmap_call *c, struct jmap_change *change)

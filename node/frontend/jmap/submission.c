@@ -100,7 +100,7 @@ static json_t *record_of(const struct store_object *o, bool is_whole)
  * The id is the MODSEQ of the creation. Later delivery statuses acknowledge nothing. */
 static void record_acknowledge(struct jmap_call *c, const struct store_object *o, const json_t *record, bool is_listed)
 {
-    if (slice_eq(jmap_slice(json_object_get(record, "undoStatus")), SLICE_LITERAL("canceled")))
+    if (slice_eq(json_slice(json_object_get(record, "undoStatus")), SLICE_LITERAL("canceled")))
         jmap_acknowledges(c, o->version);
     else if (is_listed)
         jmap_acknowledges(c, o->id);
@@ -170,8 +170,8 @@ static bool condition_holds(void *record, const char *name, const json_t *value)
     }
     if (strcmp(name, "undoStatus") == 0)
         return json_equal(value, json_object_get(record, name));
-    (void)jmap_date_parse(jmap_slice(json_object_get(record, "sendAt")), &send_ms, NULL);
-    (void)jmap_date_parse(jmap_slice(value), &ms, NULL);
+    (void)jmap_date_parse(json_slice(json_object_get(record, "sendAt")), &send_ms, NULL);
+    (void)jmap_date_parse(json_slice(value), &ms, NULL);
     return (send_ms < ms) == (strcmp(name, "before") == 0);
 }
 
@@ -195,7 +195,7 @@ static bool match_take(void *arg, const struct store_object *o)
     if (matches && jmap_reserve(s->call, sizeof(struct match))) {
         struct match m = {.query = s->query, .id = o->id};
         for (unsigned i = 0; i < SORT_KEYS; i++) {
-            struct slice key = slice_first(jmap_slice(json_object_get(record, sorts[i])), KEY_SIZE - 1);
+            struct slice key = slice_first(json_slice(json_object_get(record, sorts[i])), KEY_SIZE - 1);
             snprintf(m.keys[i], KEY_SIZE, "%.*s", (int)key.n, (const char *)key.p);
         }
         buf_append(&s->matches, &m, sizeof m);
@@ -248,7 +248,7 @@ static void submission_update(struct jmap_call *c, struct jmap_change *change)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__SubmissionCancel cancel = MERLION__SUBMISSION_CANCEL__INIT;
-    if (!slice_eq(jmap_slice(json_object_get(change->values, "undoStatus")), SLICE_LITERAL("canceled"))) {
+    if (!slice_eq(json_slice(json_object_get(change->values, "undoStatus")), SLICE_LITERAL("canceled"))) {
         jmap_refuse_property(change, "undoStatus", "it can only be set to canceled");
         return;
     }
@@ -266,7 +266,7 @@ static void submission_update(struct jmap_call *c, struct jmap_change *change)
 /* Without its record, a delayed message would be sent and could not be canceled. */
 static void submission_destroy(struct jmap_call *c, struct jmap_change *change)
 {
-    if (slice_eq(jmap_slice(json_object_get(change->old, "undoStatus")), SLICE_LITERAL("pending")))
+    if (slice_eq(json_slice(json_object_get(change->old, "undoStatus")), SLICE_LITERAL("pending")))
         jmap_refuse(change, "forbidden", "cancel the submission first");
     else
         jmap_refuse_status(

@@ -119,7 +119,7 @@ static bool prepare(struct creation *k)
     const json_t *values = k->change->values;
     const char *undo = json_get_string(values, "undoStatus");
     const char *identity = jmap_identity_address(c, json_get_string(values, "identityId"));
-    uint64_t handle = store_email_handle(jmap_view(c), jmap_account(c), jmap_slice(json_object_get(values, "emailId")));
+    uint64_t handle = store_email_handle(jmap_view(c), jmap_account(c), json_slice(json_object_get(values, "emailId")));
     if (undo && strcmp(undo, "pending") != 0 && strcmp(undo, "final") != 0)
         return jmap_refuse_property(k->change, "undoStatus", "the server sets this for a new submission");
     if (!identity)

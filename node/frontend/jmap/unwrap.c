@@ -94,7 +94,7 @@ static struct bytes *content_get(struct jmap_call *c, const struct jmap_blob *wr
 {
     struct lru *cache = &jmap_context_of(c)->server->unwrapper->contents;
     json_t *id = jmap_blob_id_json(&wrapper->id);
-    const struct lru_key key = {.name = body_hash_of(jmap_slice(id))};
+    const struct lru_key key = {.name = body_hash_of(json_slice(id))};
     json_decref(id);
     struct bytes *content = lru_get(cache, key, NULL);
     if (!content && (content = content_make(c, *wrapper)) != NULL)

@@ -79,10 +79,10 @@ static bool is_blank(struct slice text)
 /* The text of the reply, in the arena. */
 static char *text_of(struct jmap_call *c, const json_t *record)
 {
-    struct slice text = jmap_slice(json_object_get(record, "textBody"));
+    struct slice text = json_slice(json_object_get(record, "textBody"));
     struct buf converted = {0};
     if (is_blank(text)) {
-        html_text_feed(&(struct html_text){0}, jmap_slice(json_object_get(record, "htmlBody")), &converted);
+        html_text_feed(&(struct html_text){0}, json_slice(json_object_get(record, "htmlBody")), &converted);
         text = is_blank(buf_slice(&converted)) ? SLICE_LITERAL(DEFAULT_TEXT) : slice_trim(buf_slice(&converted));
     }
     char *copy = arena_str(&c->arena, text);
@@ -130,14 +130,14 @@ static void vacation_all(struct jmap_call *c, json_t *ids)
 static int64_t date_ms(const json_t *record, const char *name)
 {
     int64_t ms = 0;
-    if (!jmap_date_parse(jmap_slice(json_object_get(record, name)), &ms, NULL))
+    if (!jmap_date_parse(json_slice(json_object_get(record, name)), &ms, NULL))
         return 0;
     return ms > 0 ? ms : 1;
 }
 
 static bool reply_make(struct jmap_call *c, struct jmap_change *change, const json_t *record, Merlion__VacationSet *op)
 {
-    struct slice subject = jmap_slice(json_object_get(record, "subject"));
+    struct slice subject = json_slice(json_object_get(record, "subject"));
     for (size_t i = 0; i < subject.n; i++)
         if (iscntrl(subject.p[i]) || i >= STORE_VACATION_SUBJECT_MAX)
             return jmap_refuse_property(change, "subject", "the subject must be one line of at most 900 bytes");

@@ -14,8 +14,8 @@ struct tally {
 
 static void span_extend(struct ical_range *span, int64_t start, int64_t end)
 {
-    span->start = ical_max(ICAL_TIME_MIN, ical_min(span->start, start - PADDING_S));
-    span->end = ical_min(ICAL_TIME_MAX, ical_max(span->end, end + PADDING_S));
+    span->start = i64_max(ICAL_TIME_MIN, i64_min(span->start, start - PADDING_S));
+    span->end = i64_min(ICAL_TIME_MAX, i64_max(span->end, end + PADDING_S));
 }
 
 static bool instance_count(void *arg, const struct ical_instance *instance)
@@ -32,7 +32,7 @@ static int64_t rules_end(const struct series *s)
     int64_t end = ICAL_TIME_MIN;
     ICAL_EACH_PROPERTY(property, s->master->node, "RRULE")
         if (ical_rule_read(s->arena, property->value, &rule) && rule.count == 0)
-            end = ical_max(end, rule.until.s);
+            end = i64_max(end, rule.until.s);
     return end;
 }
 
@@ -68,7 +68,7 @@ static void entry_summarize(const struct series_entry *e, struct buf *out)
                      : "CREATED COMPLETED FREEBUSY";
     buf_append_slice(out, e->node->raw_begin);
     ICAL_EACH_PROPERTY(property, e->node, NULL)
-        if (ical_name_is_among(property->name, names))
+        if (words_have(names, property->name))
             ical_write(property, out);
     buf_append_slice(out, e->node->raw_end);
 }

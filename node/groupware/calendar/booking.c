@@ -89,7 +89,7 @@ int booking_search(const struct booking *b)
 {
     int rc = 0;
     bool has_future = b->span.end - ICAL_DAY_S > b->now_s; /* a span is padded by a day */
-    for (int64_t start = has_future ? ical_max(b->span.start, b->now_s) : b->span.start;
+    for (int64_t start = has_future ? i64_max(b->span.start, b->now_s) : b->span.start;
          start < b->span.end && rc == 0;) {
         struct search s = {b, .range = {start, (start > b->now_s ? start : b->now_s) + HORIZON_S}};
         rc = range_search(&s);

@@ -15,7 +15,7 @@ static size_t merge(struct ical_instance *periods, size_t n)
     qsort(periods, n, sizeof *periods, period_compare);
     for (size_t i = 0; i < n; i++) {
         if (kept > 0 && periods[kept - 1].busy == periods[i].busy && periods[kept - 1].end >= periods[i].start)
-            periods[kept - 1].end = ical_max(periods[kept - 1].end, periods[i].end);
+            periods[kept - 1].end = i64_max(periods[kept - 1].end, periods[i].end);
         else
             periods[kept++] = periods[i];
     }
@@ -32,7 +32,7 @@ size_t calendar_busy_periods(struct arena *a, struct ical_range range, const str
     for (size_t i = 0; i < n; i++) {
         for (size_t k = 0; k < items[i].instance_n; k++) {
             const struct ical_instance *instance = &items[i].instances[k];
-            int64_t start = ical_max(instance->start, range.start), end = ical_min(instance->end, range.end);
+            int64_t start = i64_max(instance->start, range.start), end = i64_min(instance->end, range.end);
             if (instance->busy != ICAL_FREE && start < end)
                 (*periods_r)[period_n++] = (struct ical_instance){start, end, .busy = instance->busy};
         }

@@ -29,7 +29,7 @@ static bool offer(const struct walk *w, int64_t id, int64_t start, struct ical_d
     if (i.is_all_day) /* some zones skip midnight */
         i.local_start = ical_floor_div(i.local_start, ICAL_DAY_S) * ICAL_DAY_S;
     i.end = length.days ? calendar_zone_to_utc(e->start.zone, i.local_start + length.days * ICAL_DAY_S) : start;
-    i.end = ical_max(start, i.end + length.s);
+    i.end = i64_max(start, i.end + length.s);
     return w->range.start >= i.end + e->closed_end || w->range.end <= i.start - e->closed_start || w->visit(w->arg, &i);
 }
 
@@ -86,8 +86,8 @@ static bool rule_walk(struct walk *w, struct slice text)
         return true;
     w->until = until_of(w, &rule);
     int64_t length = w->e->length.days * ICAL_DAY_S + w->e->length.s;
-    int64_t from = ical_max(w->range.start - length - w->shift, w->ids.start) - ICAL_DAY_S;
-    int64_t to = ical_min(ical_min(w->range.end - w->shift, w->ids.end), w->until) + ICAL_DAY_S;
+    int64_t from = i64_max(w->range.start - length - w->shift, w->ids.start) - ICAL_DAY_S;
+    int64_t to = i64_min(i64_min(w->range.end - w->shift, w->ids.end), w->until) + ICAL_DAY_S;
     return from > to || recurrence_expand(&(struct recurrence){&rule, w->s->master->start.local, true, from, to,
                                                                w->s->budget, local_offer, w});
 }
@@ -114,7 +114,7 @@ static bool master_walk(struct walk *w)
     *s->budget -= (int64_t)(s->entry_n + s->master->node->raw.n / 16);
     for (size_t i = 0; i < s->entry_n; i++)
         if (s->entries[i].changes_future && s->entries[i].id > w->ids.start)
-            w->ids.end = ical_min(w->ids.end, s->entries[i].id);
+            w->ids.end = i64_min(w->ids.end, s->entries[i].id);
     ICAL_EACH_PROPERTY(rule, s->master->node, "EXRULE")
         if (w->exrule_n < ICAL_RULES_MAX && ical_rule_read(s->arena, rule->value, &w->exrules[w->exrule_n]))
             w->exrule_n++;
@@ -135,7 +135,7 @@ static bool undated_task_walk(const struct walk *w)
     if (!series_utc_read(w->s, ical_property(w->e->node, "CREATED"), &created) && is_completed)
         created = completed;
     struct ical_instance i = {
-        .start = ical_min(created, completed), .end = ical_max(created, completed), .entry = w->e->index};
+        .start = i64_min(created, completed), .end = i64_max(created, completed), .entry = w->e->index};
     return w->range.start > i.end || w->range.end <= i.start - is_completed || w->visit(w->arg, &i);
 }
 
@@ -251,8 +251,8 @@ static bool alarm_overlaps(struct series *s, const struct series_entry *e, const
     int64_t at;
     if (slice_u64(ical_value(node, "REPEAT"), ICAL_INSTANCES_MAX, &repeat) == 0 &&
         ical_duration_read(ical_value(node, "DURATION"), &pause)) {
-        a.pause = ical_max(1, pause.days * ICAL_DAY_S + pause.s);
-        a.repeating = ical_min(a.pause * (int64_t)repeat, ICAL_TIME_MAX);
+        a.pause = i64_max(1, pause.days * ICAL_DAY_S + pause.s);
+        a.repeating = i64_min(a.pause * (int64_t)repeat, ICAL_TIME_MAX);
     }
     if (series_utc_read(s, trigger, &at))
         return alarm_rings(&a, at);

@@ -88,8 +88,8 @@ static int64_t selected_day_find(struct expansion *x, int64_t t, int64_t end)
         int64_t bit = day - x->year_start;
         uint64_t rest = x->days.bits[bit / 64] >> bit % 64;
         if (rest)
-            return ical_max(t, (day + __builtin_ctzll(rest)) * ICAL_DAY_S);
-        day = ical_min(day + 64 - bit % 64, x->year_end);
+            return i64_max(t, (day + __builtin_ctzll(rest)) * ICAL_DAY_S);
+        day = i64_min(day + 64 - bit % 64, x->year_end);
     }
     return end;
 }
@@ -158,7 +158,7 @@ static void positions_visit(struct expansion *x, int64_t n)
     for (int back = 0, front = negative_n; goes_on(x);) {
         int64_t from_end = back < negative_n ? n + positions.v[back] : n;
         int64_t from_start = front < positions.n ? positions.v[front] - 1 : n;
-        int64_t index = ical_min(from_end, from_start);
+        int64_t index = i64_min(from_end, from_start);
         if (index >= n)
             return;
         back += from_end == index;
@@ -179,7 +179,7 @@ static void period_visit(struct expansion *x, int64_t base, int64_t end)
         positions_visit(x, n);
         return;
     }
-    int64_t index = candidates_before(x, n, ical_max(x->first, x->r->from));
+    int64_t index = candidates_before(x, n, i64_max(x->first, x->r->from));
     x->left -= index - candidates_before(x, index, x->first);
     for (; index < n && goes_on(x); index++)
         instance_visit(x, candidate(x, index));
@@ -189,23 +189,21 @@ bool recurrence_expand(const struct recurrence *r)
 {
     if (r->rule->uses_rscale)
         return rule_rscale_expand(r);
-    struct expansion x = {.r = r,
-                          .rule = *r->rule,
-                          .first = r->start.s + r->start_is_first,
-                          .last = ical_min(r->to, ICAL_YEAR_10000 - 1)};
+    struct expansion x = {
+        .r = r, .rule = *r->rule, .first = r->start.s + r->start_is_first, .last = i64_min(r->to, ICAL_YEAR_10000 - 1)};
     const struct ical_rule *rule = &x.rule;
     x.left = rule->count ? rule->count - r->start_is_first : INT64_MAX;
     rule_complete(&x, r->start);
     int64_t origin = period_of(rule, r->start.s), last_period = period_of(rule, x.last);
-    for (int64_t t = rule->count ? r->start.s : ical_max(r->start.s, r->from); t <= x.last && goes_on(&x);) {
+    for (int64_t t = rule->count ? r->start.s : i64_max(r->start.s, r->from); t <= x.last && goes_on(&x);) {
         int64_t period = origin + (period_of(rule, t) - origin + rule->interval - 1) / rule->interval * rule->interval;
         if (period > last_period)
             break;
         int64_t end = period_start(rule, period + 1);
-        t = allowed_time_find(rule, selected_day_find(&x, period_start(rule, period), ical_max(end, x.last + 1)));
+        t = allowed_time_find(rule, selected_day_find(&x, period_start(rule, period), i64_max(end, x.last + 1)));
         if (t < end)
             period_visit(&x, t, end);
-        t = ical_max(t, end);
+        t = i64_max(t, end);
     }
     return !x.is_stopped && *r->budget >= 0;
 }

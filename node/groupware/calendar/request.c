@@ -2,7 +2,7 @@
 
 static void time_write(int64_t t, struct buf *out)
 {
-    buf_put_u64(out, (uint64_t)ical_max(ICAL_TIME_MIN, ical_min(t, ICAL_TIME_MAX)));
+    buf_put_u64(out, (uint64_t)i64_max(ICAL_TIME_MIN, i64_min(t, ICAL_TIME_MAX)));
 }
 
 static int64_t time_read(struct reader *in)
@@ -15,7 +15,7 @@ static int64_t time_read(struct reader *in)
 void calendar_range_write(struct ical_range range, struct buf *out)
 {
     time_write(range.start, out);
-    time_write(ical_max(range.start, range.end), out);
+    time_write(i64_max(range.start, range.end), out);
 }
 
 struct ical_range calendar_range_read(struct reader *in)

@@ -74,7 +74,7 @@ static void expand(struct series *s, struct ical_range range, struct buf *out)
     size_t n = series_instances(s, range, &instances);
     ICAL_EACH_ENTRY(entry, s->calendar)
         ICAL_EACH_PROPERTY(property, entry, NULL)
-            if (ical_name_is_among(property->name, "RRULE RDATE EXRULE EXDATE"))
+            if (words_have("RRULE RDATE EXRULE EXDATE", property->name))
                 ical_remove(property);
     component_to_utc(s, s->calendar);
     buf_append_str(out, "BEGIN:VCALENDAR\r\n");

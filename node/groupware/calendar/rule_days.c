@@ -25,7 +25,7 @@ static int year_kind(int year)
 
 static void days_add(struct year_days *days, int64_t first, int64_t n)
 {
-    for (int64_t day = ical_max(first, 0); day < first + n && day < 366; day++)
+    for (int64_t day = i64_max(first, 0); day < first + n && day < 366; day++)
         days->bits[day / 64] |= UINT64_C(1) << day % 64;
 }
 
@@ -127,7 +127,7 @@ bool rule_rscale_expand(const struct recurrence *r)
         int64_t local = civil_day_of_date((struct civil_date){t.year, t.month, t.day}) * ICAL_DAY_S + second;
         if (icaltime_is_null_time(t) || local > r->to)
             break;
-        more = local < ical_max(r->from, r->start.s + r->start_is_first) || r->visit(r->arg, local);
+        more = local < i64_max(r->from, r->start.s + r->start_is_first) || r->visit(r->arg, local);
     }
     if (it)
         icalrecur_iterator_free(it);

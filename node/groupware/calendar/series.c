@@ -39,7 +39,7 @@ bool series_time_read(struct series *s, const struct ical_node *property, struct
     time_r->is_floating = !time_r->zone && time_r->local.form != ICAL_FORM_UTC;
     if (time_r->is_floating)
         time_r->zone = s->floating;
-    s->earliest = ical_min(s->earliest, time_r->local.s);
+    s->earliest = i64_min(s->earliest, time_r->local.s);
     return true;
 }
 

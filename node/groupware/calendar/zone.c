@@ -61,7 +61,7 @@ static void rule_compile(struct compiler *c, struct slice text, struct ical_time
     if (!ical_rule_read(c->zone->arena, text, &rule) || rule.uses_rscale)
         return;
     /* Clients write UNTIL in UTC, in local time, or in local time marked as UTC. A day's margin suits all. */
-    int64_t to = ical_min(rule.until.s, c->horizon) + ICAL_DAY_S;
+    int64_t to = i64_min(rule.until.s, c->horizon) + ICAL_DAY_S;
     recurrence_expand(&(struct recurrence){&rule, start, true, start.s, to, c->zone->budget, transition_add, c});
 }
 
@@ -174,7 +174,7 @@ static void observance_summarize(const struct ical_node *observance, struct buf 
 {
     buf_append_slice(out, observance->raw_begin);
     ICAL_EACH_PROPERTY(property, observance, NULL)
-        if (ical_name_is_among(property->name, "DTSTART TZOFFSETFROM TZOFFSETTO RRULE RDATE"))
+        if (words_have("DTSTART TZOFFSETFROM TZOFFSETTO RRULE RDATE", property->name))
             ical_write(property, out);
     buf_append_slice(out, observance->raw_end);
 }

@@ -9,10 +9,10 @@ bool future_find(struct scheduler *s, const struct copy *c, int64_t *start_r)
 {
     const struct itip_meeting *m = c->meeting;
     struct calendar_caller caller = scheduler_caller(s);
-    int64_t end_s = ical_max(s->itip.now_s, c->item.start_s), last_s = ical_min(c->item.end_s, ICAL_TIME_MAX);
+    int64_t end_s = i64_max(s->itip.now_s, c->item.start_s), last_s = i64_min(c->item.end_s, ICAL_TIME_MAX);
     for (int64_t window_s = FIRST_WINDOW_S; m && !itip_is_canceled(m->master) && end_s < last_s && !s->error;
          window_s *= WINDOW_GROWTH) {
-        end_s = ical_min(end_s + window_s, last_s);
+        end_s = i64_min(end_s + window_s, last_s);
         struct calendar_item item = {.text = c->text};
         plan_check(s, calendar_instances(&caller, (struct ical_range){s->itip.now_s, end_s}, &item, 1));
         for (size_t i = 0; i < item.instance_n; i++) {

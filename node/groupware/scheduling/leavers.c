@@ -66,7 +66,7 @@ static int64_t guests_count(struct scheduler *s, const struct copy *c, int64_t *
         int64_t n = 0;
         ICAL_EACH_PROPERTY(attendee, entry, "ATTENDEE")
             n += !itip_party_has(own, attendee, false);
-        most = ical_max(most, n);
+        most = i64_max(most, n);
     }
     return most > 0 && future_find(s, c, start_r) ? most : 0;
 }

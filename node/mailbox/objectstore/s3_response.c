@@ -1,6 +1,7 @@
 #include "node/mailbox/objectstore/s3_response.h"
 
 #include "base/split.h"
+#include "base/text.h"
 #include "node/mailbox/objectstore/s3_xml.h"
 
 enum {
@@ -227,20 +228,15 @@ static const struct verdict *verdict_find(const struct verdict *v, long status, 
     return NULL;
 }
 
-static bool mentions(struct slice message, const char *word)
-{
-    return message.n && memmem(message.p, message.n, word, strlen(word));
-}
-
 static struct verdict verdict_of(const struct s3_response *r, struct slice code, struct slice message)
 {
     const long status = r->status;
     const bool locking = r->request->locking;
     /* These two have no code of their own. */
-    if (locking && status == 400 && mentions(message, "future"))
+    if (locking && status == 400 && slice_contains(message, SLICE_LITERAL("future")))
         return (struct verdict){.error = ERR_DENIED,
                                 .meaning = "the lock would end in the past; check this node's clock"};
-    if (status == 400 && mentions(message, "WORM"))
+    if (status == 400 && slice_contains(message, SLICE_LITERAL("WORM")))
         return (struct verdict){.error = ERR_DENIED, .meaning = "the object's lock forbids it"};
     const struct verdict *v = locking ? verdict_find(lock_verdicts, status, code) : NULL;
     if (!v)
@@ -285,7 +281,7 @@ int s3_response_end(struct s3_response *r, struct bytes **data_r, enum s3_retry 
         const int rc = done ? 0 : status_error(r, retry_r, e);
         if (rc != ERR_NOTFOUND || r->request->method != S3_PUT)
             return rc;
-        if (r->request->locking && mentions(element(r, "<Code>"), "Lock"))
+        if (r->request->locking && slice_contains(element(r, "<Code>"), SLICE_LITERAL("Lock")))
             return err_set(e, ERR_DENIED, NO_LOCK);
         return r->request->document ? rc : ERR_PROTOCOL;
     }

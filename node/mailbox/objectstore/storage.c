@@ -2,6 +2,7 @@
 
 #include "node/core/backup/bucket_state.h"
 #include "node/core/cluster/writes.h"
+#include "store/binary.h"
 
 enum { CONFLICT_TRIES = 5, JOBS_MAX = 16 };
 
@@ -221,19 +222,14 @@ int storage_keys_ensure(struct storage *st, struct storage_keys *k_r, struct err
 
 /* ---- changes ---- */
 
-static ProtobufCBinaryData binary_of(const struct buf *b)
-{
-    return (ProtobufCBinaryData){buf_len(b), (uint8_t *)buf_slice(b).p};
-}
-
 static int change_commit(const struct storage *st, const struct storage_change *change, struct err_detail *e)
 {
     Merlion__TieringSet set = MERLION__TIERING_SET__INIT;
     Merlion__Command command = MERLION__COMMAND__INIT;
     set.version = change->present.version;
     set.enabled = change->enabled;
-    set.bucket = binary_of(&change->bucket);
-    set.keys = binary_of(&change->keys);
+    set.bucket = binary_of(buf_slice(&change->bucket));
+    set.keys = binary_of(buf_slice(&change->keys));
     set.rewrite = change->rewrite;
     command.op_case = MERLION__COMMAND__OP_TIERING_SET;
     command.tiering_set = &set;

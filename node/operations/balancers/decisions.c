@@ -6,15 +6,15 @@
 const json_t *balancer_find(const json_t *view, const char *name)
 {
     for (size_t i = 0; i < json_array_size(view); i++)
-        if (json_is(json_array_get(view, i), "name", name))
+        if (json_member_is(json_array_get(view, i), "name", name))
             return json_array_get(view, i);
     return NULL;
 }
 
 bool balancer_is_partner(const json_t *own, const json_t *other)
 {
-    return own && other && own != other && json_is(other, "kind", "node") &&
-           json_is(other, "shared_address", json_get_text(own, "shared_address"));
+    return own && other && own != other && json_member_is(other, "kind", "node") &&
+           json_member_is(other, "shared_address", json_get_text(own, "shared_address"));
 }
 
 /* The state of the load balancer's way with the same address and port. It fails if there is none. */
@@ -24,7 +24,7 @@ static const char *counterpart_state(const json_t *balancer, const json_t *way)
     for (size_t i = 0; i < json_array_size(ways); i++) {
         const json_t *other = json_array_get(ways, i);
         if (json_get_int(other, "port") == json_get_int(way, "port") &&
-            json_is(other, "address", json_get_text(way, "address")))
+            json_member_is(other, "address", json_get_text(way, "address")))
             return json_get_text(other, "state");
     }
     return WAY_FAILS;
@@ -41,7 +41,7 @@ static struct change change_find(const json_t *from, const json_t *to)
     const json_t *ways = json_object_get(from, "ways");
     for (size_t i = 0; i < json_array_size(ways); i++) {
         const json_t *way = json_array_get(ways, i);
-        if (json_is(way, "state", WAY_FAILS))
+        if (json_member_is(way, "state", WAY_FAILS))
             c.gains |= strcmp(counterpart_state(to, way), WAY_WORKS) == 0;
         else
             c.loses |= strcmp(counterpart_state(to, way), WAY_FAILS) == 0;
@@ -54,7 +54,7 @@ static size_t ways_count(const json_t *balancer, const char *state)
     const json_t *ways = json_object_get(balancer, "ways");
     size_t n = 0;
     for (size_t i = 0; i < json_array_size(ways); i++)
-        n += json_is(json_array_get(ways, i), "state", state);
+        n += json_member_is(json_array_get(ways, i), "state", state);
     return n;
 }
 
@@ -66,10 +66,10 @@ static bool fails_everywhere(const json_t *balancer)
 const json_t *balancer_better(const json_t *view, const json_t *own)
 {
     /* Standing aside puts keepalived into its fault state, which would hide a real one. */
-    const bool is_out = json_is(own, "keepalived", "fault") || json_is(own, "keepalived", "stopped");
-    for (size_t i = 0; !is_out && json_is(own, "state", WAY_FAILS) && i < json_array_size(view); i++) {
+    const bool is_out = json_member_is(own, "keepalived", "fault") || json_member_is(own, "keepalived", "stopped");
+    for (size_t i = 0; !is_out && json_member_is(own, "state", WAY_FAILS) && i < json_array_size(view); i++) {
         const json_t *other = json_array_get(view, i);
-        if (!balancer_is_partner(own, other) || !json_is(other, "keepalived", "backup") ||
+        if (!balancer_is_partner(own, other) || !json_member_is(other, "keepalived", "backup") ||
             json_get_bool(other, "holds"))
             continue;
         const struct change c = change_find(own, other);
@@ -83,8 +83,8 @@ bool balancer_has_sound_standby(const json_t *view, const json_t *own)
 {
     for (size_t i = 0; !json_get_bool(own, "holds") && i < json_array_size(view); i++) {
         const json_t *other = json_array_get(view, i);
-        if (balancer_is_partner(own, other) && json_is(other, "keepalived", "backup") &&
-            json_is(other, "state", WAY_WORKS))
+        if (balancer_is_partner(own, other) && json_member_is(other, "keepalived", "backup") &&
+            json_member_is(other, "state", WAY_WORKS))
             return true;
     }
     return false;
@@ -132,7 +132,7 @@ static bool is_confined_to(const json_t *balancer, const char *node)
 {
     const json_t *ways = json_object_get(balancer, "ways");
     for (size_t i = 0; node[0] && i < json_array_size(ways); i++)
-        if (json_is(json_array_get(ways, i), "only_node", node))
+        if (json_member_is(json_array_get(ways, i), "only_node", node))
             return true;
     return false;
 }
@@ -144,7 +144,7 @@ bool balancers_use_only(const json_t *view, const char *node)
         const json_t *b = json_array_get(view, i);
         if (json_get_bool(b, "holds") && is_confined_to(b, node))
             return true;
-        if (json_is(b, "kind", "separate") && !fails_everywhere(b)) {
+        if (json_member_is(b, "kind", "separate") && !fails_everywhere(b)) {
             separate++;
             confined += is_confined_to(b, node);
         }
@@ -161,10 +161,10 @@ static void failures_list(const json_t *balancer, struct buf *out)
     const char *family = "";
     for (size_t i = 0; !fails_everywhere(balancer) && i < json_array_size(ways); i++) {
         const json_t *way = json_array_get(ways, i);
-        if (!json_is(way, "state", WAY_FAILS))
+        if (!json_member_is(way, "state", WAY_FAILS))
             continue;
         buf_append_str(out, buf_len(out) ? ", " : "");
-        if (!json_is(way, "family", family))
+        if (!json_member_is(way, "family", family))
             buf_printf(out, "%s port ", family = json_get_text(way, "family"));
         buf_printf(out, "%d", (int)json_get_int(way, "port"));
     }
@@ -174,7 +174,7 @@ static void failures_list(const json_t *balancer, struct buf *out)
 
 static void notice_add(json_t *notices, const char *code, const json_t *balancer, json_t *nodes, json_t *text)
 {
-    if (json_is(balancer, "kind", "node"))
+    if (json_member_is(balancer, "kind", "node"))
         json_array_insert(nodes, 0, json_object_get(balancer, "name"));
     json_array_append_new(notices, json_pack("{s:s, s:o, s:o}", "code", code, "nodes", nodes, "text", text));
 }
@@ -184,7 +184,7 @@ static bool omits_sound_node(const json_t *view, const json_t *balancer)
 {
     const json_t *unused = json_object_get(balancer, "unused");
     for (size_t i = 0; i < json_array_size(unused); i++)
-        if (!json_is(balancer_find(view, json_string_value(json_array_get(unused, i))), "state", WAY_FAILS))
+        if (!json_member_is(balancer_find(view, json_string_value(json_array_get(unused, i))), "state", WAY_FAILS))
             return true;
     return false;
 }
@@ -198,7 +198,7 @@ void balancers_notices(const json_t *view, const json_t *reports, json_t *notice
         if (json_get_bool(report, "silent"))
             continue; /* a problem of its own */
         failures_list(b, &ports);
-        if (json_is(b, "state", WAY_FAILS))
+        if (json_member_is(b, "state", WAY_FAILS))
             notice_add(notices, "way-in-fails", b, json_array(),
                        json_sprintf("the load balancer %s fails on %s: %s. %s", name, (const char *)buf_slice(&ports).p,
                                     cause, fix));

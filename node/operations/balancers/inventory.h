@@ -2,7 +2,7 @@
 #ifndef NODE_BALANCERS_INVENTORY_H
 #define NODE_BALANCERS_INVENTORY_H
 
-#include "base/json.h"
+#include "base/json_string.h"
 
 /* A new array of reports (report.h): those of the nodes that run a load balancer, and one with "separate" for each other load
  * balancer. These are the `listed` ones (the setting balancer.addresses), which also have "listed". Unless the nodes run their own,
@@ -22,11 +22,6 @@ static inline json_t *json_at(const json_t *object, const char *a, const char *b
 static inline json_t *json_first(json_t *object)
 {
     return json_object_iter_value(json_object_iter(object));
-}
-
-static inline bool json_is(const json_t *object, const char *key, const char *text)
-{
-    return strcmp(json_get_text(object, key), text) == 0;
 }
 
 #endif

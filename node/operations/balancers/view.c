@@ -32,11 +32,11 @@ static struct evidence evidence_find(const struct subject *s, const char *name, 
         const bool is_near =
             s->is_separate || json_equal(json_at(report, "balancer", "group"), json_object_get(s->balancer, "group"));
         struct evidence e = {UNTESTED, json_get_text(report, "name"), json_get_int(results, "at")};
-        if (json_is(results, port, KNOCK_OK))
+        if (json_member_is(results, port, KNOCK_OK))
             e.level = ANSWERS;
-        else if (json_is(results, port, KNOCK_LOST))
+        else if (json_member_is(results, port, KNOCK_LOST))
             e.level = LOST;
-        else if (json_is(results, port, KNOCK_NEVER) && is_near)
+        else if (json_member_is(results, port, KNOCK_NEVER) && is_near)
             e.level = NEVER;
         if (!json_get_bool(report, "silent") && e.level > best.level)
             best = e;
@@ -152,10 +152,10 @@ static bool programs_judge(const struct subject *s, json_t *way)
                 ? json_string(
                       "Start it. If it is retired, list the others' own addresses in the setting balancer.addresses")
                 : json_sprintf("On %s, see: systemctl status merlion-balancer haproxy", s->name));
-    else if (json_is(s->balancer, "keepalived", "fault"))
+    else if (json_member_is(s->balancer, "keepalived", "fault"))
         verdict_set(way, WAY_FAILS, json_string("keepalived is in its fault state, and would not take the address"),
                     json_sprintf("On %s, see journalctl -u keepalived, and try: curl 127.0.0.1:9181/alive", s->name));
-    else if (json_is(s->balancer, "keepalived", "stopped"))
+    else if (json_member_is(s->balancer, "keepalived", "stopped"))
         verdict_set(way, WAY_FAILS, json_string("keepalived is not running"),
                     json_sprintf("On %s, see: systemctl status keepalived", s->name));
     else
@@ -230,7 +230,7 @@ static bool is_shut_out_of(const struct subject *s, const json_t *node, const ch
 {
     const json_t *results = json_object_get(json_at(s->entry, "knocks", json_get_text(node, "name")),
                                             json_get_text(json_at(node, "ports", port), "address"));
-    return json_object_get(results, port) && !json_is(results, port, KNOCK_OK);
+    return json_object_get(results, port) && !json_member_is(results, port, KNOCK_OK);
 }
 
 static void nodes_judge(const struct subject *s, const char *port, json_t *way)
@@ -266,7 +266,7 @@ static json_t *way_make(const struct subject *s, const char *shared, const char 
                                 "to the nodes"));
     else if (!programs_judge(s, way) && !configuration_judge(s, json_at(s->balancer, "addresses", shared), port, way))
         network_judge(s, shared, port, way);
-    if (is_meant && !json_is(way, "state", WAY_FAILS))
+    if (is_meant && !json_member_is(way, "state", WAY_FAILS))
         nodes_judge(s, port, way);
     return way;
 }
@@ -307,7 +307,7 @@ static void nodes_list(const struct subject *s, json_t *row)
         if (!is_ready_somewhere(node) || (!is_checked && !json_get_bool(node, "settled")))
             continue;
         json_array_append(json_object_get(row, is_used ? "uses" : "unused"), json_object_get(node, "name"));
-        if (!is_used && !json_is(row, "state", WAY_FAILS))
+        if (!is_used && !json_member_is(row, "state", WAY_FAILS))
             unused_explain(s, json_get_text(node, "name"), is_checked, row);
     }
 }
@@ -317,7 +317,7 @@ static bool has_rival(const struct subject *s)
     for (size_t i = 0; i < json_array_size(s->inventory); i++) {
         const json_t *entry = json_array_get(s->inventory, i), *other = json_object_get(entry, "balancer");
         if (entry != s->entry && !json_get_bool(entry, "silent") &&
-            json_is(other, "group", json_get_text(s->balancer, "group")) &&
+            json_member_is(other, "group", json_get_text(s->balancer, "group")) &&
             json_get_bool(json_first(json_object_get(other, "addresses")), "holds"))
             return true;
     }
@@ -326,7 +326,7 @@ static bool has_rival(const struct subject *s)
 
 static unsigned badness(const json_t *way)
 {
-    return json_is(way, "state", WAY_FAILS) ? 2 : !json_is(way, "state", WAY_WORKS);
+    return json_member_is(way, "state", WAY_FAILS) ? 2 : !json_member_is(way, "state", WAY_WORKS);
 }
 
 static json_t *balancer_make(const struct subject *s)
@@ -354,7 +354,7 @@ static json_t *balancer_make(const struct subject *s)
                   json_get_text(worst, "cause"), "fix", json_get_text(worst, "fix"), "ways", ways);
     if (is_meant)
         nodes_list(s, row);
-    if (json_get_bool(row, "holds") && !json_is(row, "state", WAY_FAILS) && has_rival(s))
+    if (json_get_bool(row, "holds") && !json_member_is(row, "state", WAY_FAILS) && has_rival(s))
         verdict_set(row, json_get_text(row, "state"), json_string("another node has the shared address too"),
                     json_string("Let VRRP (IP protocol 112) pass between them"));
     return row;

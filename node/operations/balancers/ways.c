@@ -167,7 +167,7 @@ static bool is_giving(const struct ways *w, const json_t *own)
         return false;
     for (size_t i = 0; json_get_bool(own, "holds") && i < json_array_size(w->view); i++) {
         const json_t *b = json_array_get(w->view, i);
-        if (b != receiver && balancer_is_partner(own, b) && json_is(b, "keepalived", "backup"))
+        if (b != receiver && balancer_is_partner(own, b) && json_member_is(b, "keepalived", "backup"))
             return false;
     }
     return true;
@@ -180,7 +180,7 @@ static bool way_fails_only_shared(const json_t *way)
 
 static bool way_is_unproven(const json_t *way)
 {
-    return !json_is(way, "state", WAY_WORKS);
+    return !json_member_is(way, "state", WAY_WORKS);
 }
 
 /* A new {SHARED: {PORT: true}} of the chosen ways, or with NULL of all. */
@@ -217,7 +217,7 @@ static void failures_remember(struct ways *w, const json_t *own)
     const char *shared, *port;
     json_t *ports, *value;
     void *next;
-    if (has_lasted(&w->ignored_ms, w->stands_aside && json_is(own, "keepalived", "backup"), IGNORED_MS)) {
+    if (has_lasted(&w->ignored_ms, w->stands_aside && json_member_is(own, "keepalived", "backup"), IGNORED_MS)) {
         failures_set(w, ways_choose(own, NULL));
     } else if (holds && has_failed) {
         failures_set(w, json_incref(only_shared));

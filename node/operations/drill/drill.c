@@ -18,9 +18,9 @@ enum { WAIT_MS = 2000, WRITE_TRIES = 8, POLL_US = 100 * 1000, PLAN_EVERY_MS = 10
 
 static void end_log(const json_t *run)
 {
-    if (drill_text_is(run, "state", "passed"))
+    if (json_member_is(run, "state", "passed"))
         log_event(LOG_INFO, "failover drill passed", LOG_I("drill", json_get_int(run, "number")));
-    else if (drill_text_is(run, "state", "failed"))
+    else if (json_member_is(run, "state", "failed"))
         log_event(LOG_WARN, "failover drill failed", LOG_I("drill", json_get_int(run, "number")),
                   LOG_S("why", json_get_text(run, "error")));
 }
@@ -68,7 +68,7 @@ static bool round_run(struct drill *d)
         d->failure.text[0] = 0;
     if (!was_running && d->followed && d->followed == json_get_int(run, "number")) {
         drill_turn_back(d, run);
-        if (drill_text_is(run, "state", "failed"))
+        if (json_member_is(run, "state", "failed"))
             err_set(&d->failure, 0, "drill %lld failed: %s", d->followed, json_get_text(run, "error"));
     }
     d->followed = was_running ? json_get_int(run, "number") : 0;

@@ -22,14 +22,14 @@ const json_t *drill_balancer_find(const json_t *balancers, const char *node)
 {
     const json_t *b;
     for (size_t i = 0; (b = json_array_get(balancers, i)); i++)
-        if (drill_text_is(b, "kind", "node") && drill_text_is(b, "name", node))
+        if (json_member_is(b, "kind", "node") && json_member_is(b, "name", node))
             return b;
     return NULL;
 }
 
 bool drill_balancers_share_address(const json_t *a, const json_t *b)
 {
-    return a && b && drill_text_is(a, "shared_address", json_get_text(b, "shared_address"));
+    return a && b && json_member_is(a, "shared_address", json_get_text(b, "shared_address"));
 }
 
 /* ---- safety ---- */
@@ -89,7 +89,7 @@ static bool awaits_retest(const json_t *balancer)
 {
     const json_t *way;
     for (size_t i = 0; (way = json_array_get(json_object_get(balancer, "ways"), i)); i++)
-        if (drill_text_is(way, "state", WAY_FAILS) && !drill_text_is(way, "cause", WAY_FAILED_WITH_ADDRESS))
+        if (json_member_is(way, "state", WAY_FAILS) && !json_member_is(way, "cause", WAY_FAILED_WITH_ADDRESS))
             return false;
     return true;
 }
@@ -100,16 +100,16 @@ static int balancers_check(const struct drill_scene *s, const json_t *step, stru
     bool is_one_left = false;
     for (size_t i = 0; (b = json_array_get(s->balancers, i)); i++) {
         const char *name = json_get_text(b, "name"), *keepalived = json_get_text(b, "keepalived");
-        bool is_on_node = drill_text_is(b, "kind", "node");
+        bool is_on_node = json_member_is(b, "kind", "node");
         is_one_left |= !drill_step_has(step, name);
         if (is_on_node && strcmp(keepalived, "unknown") == 0)
             return err_set(e, ERR_CONFLICT,
                            "the load balancer of %s does not report its state: run systemctl restart merlion-balancer "
                            "there",
                            name);
-        if (drill_text_is(b, "state", WAY_FAILS) && drill_text_is(step, "state", "pending") && awaits_retest(b))
+        if (json_member_is(b, "state", WAY_FAILS) && json_member_is(step, "state", "pending") && awaits_retest(b))
             continue;
-        if (drill_text_is(b, "state", WAY_FAILS))
+        if (json_member_is(b, "state", WAY_FAILS))
             return err_set(e, ERR_CONFLICT, "the load balancer %s fails: %s", name, json_get_text(b, "cause"));
         if (json_array_size(json_object_get(b, "unused")))
             return err_set(e, ERR_CONFLICT, "the load balancer %s does not use every node: %s", name,
@@ -161,7 +161,7 @@ int drill_safety_check(const struct drill_scene *s, const json_t *step, struct e
     if (rc == 0 && s->config->election_ms > ELECTION_MAX_MS)
         rc = err_set(e, ERR_CONFLICT, "with an election_ms above %d, a node would be back before the failover",
                      ELECTION_MAX_MS);
-    if (rc == 0 && drill_text_is(step, "witness", ""))
+    if (rc == 0 && json_member_is(step, "witness", ""))
         rc = err_set(e, ERR_CONFLICT, "no other node can measure the wait; see the setting probe.except");
     return rc;
 }
@@ -239,7 +239,7 @@ static json_t *omissions_new(const struct drill_scene *s, const json_t *last)
     json_t *texts = json_array();
     bool has_separate = false, has_shared = false;
     for (size_t i = 0; (b = json_array_get(s->balancers, i)); i++)
-        *(drill_text_is(b, "kind", "node") ? &has_shared : &has_separate) = true;
+        *(json_member_is(b, "kind", "node") ? &has_shared : &has_separate) = true;
     if (has_separate)
         json_array_append_new(texts, json_string("the failure of a separate load balancer"));
     else if (!has_shared)

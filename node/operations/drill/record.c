@@ -44,7 +44,7 @@ json_t *drill_record_find(struct store_view *v, json_int_t number)
 
 bool drill_is_running(const json_t *run)
 {
-    return drill_text_is(run, "state", "running");
+    return json_member_is(run, "state", "running");
 }
 
 json_t *drill_step(const json_t *run)
@@ -64,7 +64,7 @@ bool drill_step_has(const json_t *step, const char *node)
 void drill_end(json_t *run, const char *state, json_t *error, int64_t now_ms)
 {
     json_t *step = drill_step(run);
-    bool is_unproven = drill_text_is(step, "state", "moving") || drill_text_is(step, "state", "using");
+    bool is_unproven = json_member_is(step, "state", "moving") || json_member_is(step, "state", "using");
     json_object_update_new(run, json_pack("{s:s, s:I, s:b}", "state", state, "ended_ms", (json_int_t)now_ms,
                                           "turns_back", is_unproven && strcmp(state, "passed") != 0));
     json_object_update_new(step, json_pack("{s:s, s:s}", "state", state, "detail", ""));
@@ -106,9 +106,9 @@ void drill_record_command(const json_t *run, struct slice stored, struct arena *
     if (drill_is_running(run))
         return;
     drill_command_add(c, kept_name(json_get_int(run, "number"), kept), run, a);
-    if (drill_text_is(run, "state", "passed") && drill_text_is(run, "zone", "")) {
+    if (json_member_is(run, "state", "passed") && json_member_is(run, "zone", "")) {
         setting_add(c, DRILL_PROBLEM_SETTING, SLICE_LITERAL(""), a);
-    } else if (drill_text_is(run, "state", "failed") && json_get_bool(run, "scheduled")) {
+    } else if (json_member_is(run, "state", "failed") && json_get_bool(run, "scheduled")) {
         json_t *text = json_sprintf("the scheduled failover drill has failed: %s", json_get_text(run, "error"));
         setting_add(c, DRILL_PROBLEM_SETTING, slice_str(text ? json_string_value(text) : "?"), a);
         json_decref(text);
@@ -134,7 +134,7 @@ json_t *drill_report(const json_t *run)
                                 json_integer(json_get_int(report, counts[k]) + json_get_int(step, counts[k])));
         if (json_get_int(step, "wait_ms") > json_get_int(report, "longest_wait_ms"))
             json_object_set(report, "longest_wait_ms", json_object_get(step, "wait_ms"));
-        if (!drill_is_running(run) && drill_text_is(step, "state", "pending"))
+        if (!drill_is_running(run) && json_member_is(step, "state", "pending"))
             json_object_set_new(step, "state", json_string("skipped"));
     }
     return report;

@@ -13,7 +13,7 @@
 #ifndef NODE_DRILL_RECORD_H
 #define NODE_DRILL_RECORD_H
 
-#include "base/json.h"
+#include "base/json_string.h"
 #include "node/core/cluster/setting.h"
 #include "store/store.h"
 
@@ -24,11 +24,6 @@ enum {
     DRILL_RECORDS_KEPT = 1000, /* by count, so that no wrong clock can expire one */
     DRILL_AWAY_MS = 10000,
 };
-
-static inline bool drill_text_is(const json_t *object, const char *key, const char *text)
-{
-    return strcmp(json_get_text(object, key), text) == 0;
-}
 
 /* The latest record as a new reference, or NULL. stored_r, which may be NULL, gets its bytes, in the arena. */
 json_t *drill_record_read(struct store_view *v, struct arena *a, struct slice *stored_r);

@@ -77,7 +77,7 @@ static const char *subject_of(const json_t *run)
 {
     const json_t *step = drill_step(run);
     const char *first = json_string_value(json_array_get(json_object_get(step, "nodes"), 0));
-    return first && (drill_text_is(run, "zone", "") || drill_text_is(step, "kind", "serve"))
+    return first && (json_member_is(run, "zone", "") || json_member_is(step, "kind", "serve"))
                ? first
                : json_get_text(run, "zone");
 }
@@ -147,7 +147,7 @@ static bool is_safe(struct drill *d, json_t *step, bool *holds_r)
     if (!drill_scene_open(d, &scene))
         return false;
     int rc = drill_safety_check(&scene, step, &e);
-    *holds_r = drill_text_is(step, "balancer", "") ||
+    *holds_r = json_member_is(step, "balancer", "") ||
                json_get_bool(drill_balancer_find(scene.balancers, json_get_text(step, "balancer")), "holds");
     drill_scene_close(&scene);
     step_waits(step, rc ? e.text : "");
@@ -187,7 +187,7 @@ static void moving_witness(struct drill *d, json_t *run, json_t *step)
         if (b == own || !drill_balancers_share_address(b, own))
             continue;
         is_held_elsewhere |= json_get_bool(b, "holds");
-        if (drill_text_is(b, "keepalived", "backup") || (!obstacle && json_get_bool(b, "holds")))
+        if (json_member_is(b, "keepalived", "backup") || (!obstacle && json_get_bool(b, "holds")))
             obstacle = b;
     }
     json_object_set_new(step, "detail",
@@ -232,14 +232,14 @@ static int ways_judge(struct drill *d, json_t *run, json_t *step, const json_t *
         return err_set(e, ERR_UNAVAILABLE, "it has lost the shared address");
     for (size_t i = 0; (way = json_array_get(json_object_get(balancer, "ways"), i)); i++) {
         const char *address = json_get_text(way, "address");
-        bool is_seen = drill_text_is(way, "state", WAY_WORKS) && json_get_string(way, "witness") &&
+        bool is_seen = json_member_is(way, "state", WAY_WORKS) && json_get_string(way, "witness") &&
                        (!json_get_bool(step, "moved") || json_get_int(way, "age_ms") < held_ms - WAYS_TEST_MS);
-        if (drill_text_is(way, "state", WAY_FAILS))
+        if (json_member_is(way, "state", WAY_FAILS))
             return err_set(e, ERR_UNAVAILABLE, "%s port %lld: %s", address, json_get_int(way, "port"),
                            json_get_text(way, "cause"));
         if (!is_seen && held_ms < WAYS_WAIT_MS)
             rc = 1;
-        else if (!is_seen && drill_text_is(way, "state", WAY_NOT_TESTED))
+        else if (!is_seen && json_member_is(way, "state", WAY_NOT_TESTED))
             omission_add(
                 run, json_sprintf("%s at %s, which no other node can test", address, json_get_text(step, "balancer")));
         else if (!is_seen)
@@ -257,12 +257,12 @@ static void using_witness(struct drill *d, json_t *run, json_t *step)
     if (!balancers)
         return;
     int rc = json_array_size(json_object_get(step, "protocols")) ? 0 : protocols_use(d, run, step, balancer, &e);
-    if (rc == 0 && !drill_text_is(step, "balancer", ""))
+    if (rc == 0 && !json_member_is(step, "balancer", ""))
         rc = ways_judge(d, run, step, balancer, &e);
     if (rc < 0)
         run_fail(d, run, "the service fails %s %s: %s", balancer ? "with the shared address at" : "in the turn of",
                  subject_of(run), e.text);
-    else if (rc == 0 && drill_text_is(step, "kind", "serve"))
+    else if (rc == 0 && json_member_is(step, "kind", "serve"))
         step_pass(d, run);
     else if (rc == 0)
         phase_move(d, run, "arming");
@@ -449,15 +449,15 @@ void drill_advance(struct drill *d, json_t *run)
     json_t *step = drill_step(run);
     const char *detail = json_get_text(step, "detail");
     const struct phase *p = phases;
-    while (p + 1 < phases + sizeof phases / sizeof phases[0] && !drill_text_is(step, "state", p->name))
+    while (p + 1 < phases + sizeof phases / sizeof phases[0] && !json_member_is(step, "state", p->name))
         p++;
     if (d->phase.began_ms != json_get_int(run, "phase_ms")) {
         d->phase.began_ms = json_get_int(run, "phase_ms");
         d->phase.seen_ms = d->phase.since_ms = clock_steady_ms();
     }
     const bool is_overdue = llabs(now_ms(d) - d->phase.began_ms) > 1000 * p->limit_s; /* also if clocks are set back */
-    const bool is_moving = !is_overdue && drill_text_is(step, "state", "moving");
-    const bool is_witness = drill_text_is(step, "witness", d->config->name);
+    const bool is_moving = !is_overdue && json_member_is(step, "state", "moving");
+    const bool is_witness = json_member_is(step, "witness", d->config->name);
     drill_machine_give(&d->machine, is_moving ? json_get_text(step, "balancer") : "");
     if (is_witness && !d->trust) /* before the address moves or a stop is ordered */
         d->trust = drill_trust_load(d->config);
@@ -477,8 +477,8 @@ void drill_turn_back(struct drill *d, const json_t *run)
     drill_machine_give(&d->machine, "");
     if (!json_get_bool(run, "turns_back"))
         return;
-    if (json_get_bool(step, "moved") && drill_text_is(step, "balancer", d->config->name))
-        drill_machine_leave(&d->machine, drill_text_is(run, "state", "failed"));
-    if (d->now.is_leader && drill_text_is(step, "leader", d->config->name))
+    if (json_get_bool(step, "moved") && json_member_is(step, "balancer", d->config->name))
+        drill_machine_leave(&d->machine, json_member_is(run, "state", "failed"));
+    if (d->now.is_leader && json_member_is(step, "leader", d->config->name))
         (void)leader_transfer(d, NULL);
 }

@@ -1,5 +1,6 @@
 #include "node/operations/monitor/alert_channel.h"
 
+#include "base/text.h"
 #include "node/core/cluster/sealed.h"
 #include "node/core/runtime/fetch.h"
 #include "node/transport/outbound/queue/deliver/letter.h"
@@ -31,19 +32,6 @@ static struct alert_channel *channel_add(struct alert_channels *all, enum alert_
     }
     all->list[all->n] = c;
     return &all->list[all->n++];
-}
-
-/* Words are separated by spaces and line ends. */
-static struct slice word_next(struct slice *text)
-{
-    size_t n = 0;
-    while (text->n > 0 && text->p[0] <= ' ')
-        *text = slice_from(*text, 1);
-    while (n < text->n && text->p[n] > ' ')
-        n++;
-    struct slice word = slice_first(*text, n);
-    *text = slice_from(*text, n);
-    return word;
 }
 
 /* ---- mail ---- */
@@ -96,7 +84,7 @@ int alert_to_check(struct store_view *v, const char *name, struct slice value, s
     for (size_t i = 0; i < value.n; i++)
         if (value.p[i] < ' ') /* renames and removals know no other separator */
             return err_set(e, ERR_INVALID, "%s: write the addresses on one line, separated by spaces", name);
-    for (unsigned n = 0; !is_off && (address = word_next(&value)).n > 0; n++) {
+    for (unsigned n = 0; !is_off && (address = slice_token(&value, "")).n > 0; n++) {
         if (n == ADDRESSES_MAX)
             return err_set(e, ERR_INVALID, "%s: at most %d addresses are allowed", name, ADDRESSES_MAX);
         if (!accepts_mail(v, address))
@@ -121,8 +109,8 @@ static enum alert_channel_kind format_find(struct slice word)
 int alert_webhooks_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     struct slice format;
-    for (unsigned n = 1; (format = word_next(&value)).n > 0; n++) {
-        struct slice url = word_next(&value);
+    for (unsigned n = 1; (format = slice_token(&value, "")).n > 0; n++) {
+        struct slice url = slice_token(&value, "");
         if (n > WEBHOOKS_MAX)
             return err_set(e, ERR_INVALID, "%s: at most %d webhooks are allowed", name, WEBHOOKS_MAX);
         if (format_find(format) == ALERT_CHANNEL_KINDS || !(fetch_url_is_valid(url) || secret_is_sealed(url)))
@@ -136,10 +124,10 @@ int alert_webhooks_check(struct store_view *, const char *name, struct slice val
 static void webhooks_add(struct alert_channels *all, struct replication *r, struct slice text)
 {
     enum alert_channel_kind kind;
-    for (unsigned n = 1; (kind = format_find(word_next(&text))) != ALERT_CHANNEL_KINDS; n++) {
+    for (unsigned n = 1; (kind = format_find(slice_token(&text, ""))) != ALERT_CHANNEL_KINDS; n++) {
         char name[32];
         struct buf url = {0};
-        struct slice sealed = word_next(&text);
+        struct slice sealed = slice_token(&text, "");
         bool opened = secret_open(r, setting_name(SETTING_ALERT_WEBHOOKS), sealed, &url) == 0;
         snprintf(name, sizeof name, "webhook %u", n);
         struct alert_channel *c = channel_add(all, kind, slice_str(name), opened ? buf_slice(&url) : sealed);
@@ -161,7 +149,7 @@ void alert_channels_read(struct alert_channels *all, struct replication *r, stru
     if (to.n == 0)
         postmaster_add(all, v, hostname);
     else if (!slice_eq(to, SLICE_LITERAL("none")))
-        while ((address = word_next(&to)).n > 0)
+        while ((address = slice_token(&to, "")).n > 0)
             address_add(all, v, address, true);
 }
 

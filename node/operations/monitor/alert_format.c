@@ -1,6 +1,6 @@
 #include "node/operations/monitor/alert_format.h"
 
-#include "base/json.h"
+#include "base/json_string.h"
 #include "base/utc.h"
 
 #define MANUAL "/usr/share/doc/merlion/"
@@ -59,17 +59,12 @@ json_t *alert_test_notification(const char *node, int64_t clock_ms, const char *
 
 /* ---- text ---- */
 
-static bool has(const json_t *n, const char *key, const char *value)
-{
-    return strcmp(json_get_text(n, key), value) == 0;
-}
-
 static void subject_write(const json_t *n, struct buf *out)
 {
     size_t count = json_array_size(json_object_get(n, "problems"));
-    const char *word = has(n, "severity", "page") ? "CRITICAL" : "WARNING";
-    if (!has(n, "status", "firing"))
-        word = has(n, "status", "test") ? "TEST" : "RESOLVED";
+    const char *word = json_member_is(n, "severity", "page") ? "CRITICAL" : "WARNING";
+    if (!json_member_is(n, "status", "firing"))
+        word = json_member_is(n, "status", "test") ? "TEST" : "RESOLVED";
     buf_printf(out, "[Merlion] %s%s: %s", word, json_get_bool(n, "update") ? " (update)" : "",
                json_get_text(n, "title"));
     if (count > 1)
@@ -98,7 +93,7 @@ static void problem_write(const json_t *problem, struct buf *out)
     if (json_array_size(nodes) > 1)
         nodes_write("Nodes: ", nodes, "\n", out);
     line_write("", problem, "advice", out);
-    if (!has(problem, "command", json_get_text(problem, "fix")))
+    if (!json_member_is(problem, "command", json_get_text(problem, "fix")))
         line_write("Next step: ", problem, "command", out);
     const char *fix = json_get_text(problem, "fix");
     bool is_local = fix[0] && !slice_istarts(slice_str(fix), SLICE_LITERAL("mailctl "));
@@ -113,7 +108,7 @@ static void text_write(const json_t *n, size_t problems_max, struct buf *out)
 {
     const json_t *problems = json_object_get(n, "problems");
     for (size_t i = 0; i < json_array_size(problems) && i < problems_max; i++) {
-        if (has(n, "status", "resolved"))
+        if (json_member_is(n, "status", "resolved"))
             line_write("No longer: ", json_array_get(problems, i), "title", out);
         else
             problem_write(json_array_get(problems, i), out);
@@ -132,11 +127,6 @@ void alert_format_mail(const json_t *notification, struct buf *out)
     subject_write(notification, out);
     buf_append_byte(out, '\n');
     text_write(notification, SIZE_MAX, out);
-}
-
-static json_t *string_of(struct slice text)
-{
-    return json_stringn(text.n ? (const char *)text.p : "", text.n);
 }
 
 static struct slice cut(struct slice *rest, const char *separator)
@@ -167,7 +157,7 @@ static json_t *slack_string(struct slice text)
         else
             buf_append_byte(&out, text.p[i]);
     }
-    json_t *escaped = string_of(buf_slice(&out));
+    json_t *escaped = json_of_slice(buf_slice(&out));
     buf_close(&out);
     return escaped;
 }
@@ -198,8 +188,8 @@ static json_t *teams_line(struct slice line, bool starts_paragraph, bool is_bold
         const uint8_t *braces = memmem(line.p, line.n, "{{", 2);
         struct slice run = slice_first(line, braces ? (size_t)(braces - line.p) + 1 : line.n);
         bool is_last = json_array_size(runs) == 3; /* bounds the card's size */
-        json_array_append_new(runs, json_pack("{s:s, s:o, s:s*}", "type", "TextRun", "text", string_of(run), "weight",
-                                              is_bold ? "bolder" : NULL));
+        json_array_append_new(runs, json_pack("{s:s, s:o, s:s*}", "type", "TextRun", "text", json_of_slice(run),
+                                              "weight", is_bold ? "bolder" : NULL));
         line = slice_from(line, is_last ? line.n : run.n);
     }
     return json_pack("{s:s, s:s, s:o}", "type", "RichTextBlock", "spacing", starts_paragraph ? "medium" : "none",
@@ -237,7 +227,7 @@ static json_t *alertmanager_alert(const json_t *n, const char *severity, const c
         json_pack("{s:{s:s, s:s, s:s, s:s, s:s}, s:{s:s, s:o, s:s+}, s:s*}", "labels", "alertname", "MerlionIncident",
                   "cluster", json_get_text(n, "cluster"), "group", json_get_text(n, "group"), "incident",
                   json_get_text(n, "id"), "severity", severity, "annotations", "summary", json_get_text(n, "title"),
-                  "description", string_of(buf_slice(&text)), "runbook", MANUAL, runbook, "endsAt", ends_at);
+                  "description", json_of_slice(buf_slice(&text)), "runbook", MANUAL, runbook, "endsAt", ends_at);
     buf_close(&text);
     return alert;
 }
@@ -245,10 +235,10 @@ static json_t *alertmanager_alert(const json_t *n, const char *severity, const c
 json_t *alert_format_alertmanager(const json_t *notification, bool regraded, int64_t ended_ms)
 {
     char end[UTC_TEXT_SIZE];
-    const char *other = has(notification, "severity", "page") ? "ticket" : "page";
+    const char *other = json_member_is(notification, "severity", "page") ? "ticket" : "page";
     utc_text(ended_ms, UTC_RFC3339, end);
     return json_pack("[o, o*]",
                      alertmanager_alert(notification, json_get_text(notification, "severity"),
-                                        has(notification, "status", "resolved") ? end : NULL),
+                                        json_member_is(notification, "status", "resolved") ? end : NULL),
                      regraded ? alertmanager_alert(notification, other, end) : NULL);
 }

@@ -1,6 +1,7 @@
 #include "node/operations/monitor/alert_outage.h"
 
 #include "base/json.h"
+#include "base/numbers.h"
 #include "base/utc.h"
 #include "node/core/crash/records.h"
 #include "node/operations/monitor/alert_problems.h"
@@ -60,16 +61,6 @@ struct period {
     int64_t back_ms;
 };
 
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* A node without an absence has to_ms 0, which makes the period empty. */
 static struct period period_of(json_t *const *answers, unsigned n, const struct alert_observation *o)
 {
@@ -78,11 +69,11 @@ static struct period period_of(json_t *const *answers, unsigned n, const struct 
         const json_t *a = json_object_get(answers[i], "absence");
         const int64_t from_ms = json_get_int(a, "from_ms");
         const int64_t unseen_ms = json_get_bool(a, "stopped") ? 0 : alert_round_ms(o->delay_ms);
-        p.from_ms = later(p.from_ms, from_ms);
-        p.due_ms = later(p.due_ms, later(from_ms + unseen_ms, json_get_int(a, "silenced_until_ms")));
-        p.to_ms = earlier(p.to_ms, json_get_int(a, "to_ms"));
+        p.from_ms = i64_max(p.from_ms, from_ms);
+        p.due_ms = i64_max(p.due_ms, i64_max(from_ms + unseen_ms, json_get_int(a, "silenced_until_ms")));
+        p.to_ms = i64_min(p.to_ms, json_get_int(a, "to_ms"));
         if (json_get_int(a, "back_ms"))
-            p.back_ms = earlier(p.back_ms, json_get_int(a, "back_ms"));
+            p.back_ms = i64_min(p.back_ms, json_get_int(a, "back_ms"));
     }
     return p;
 }

@@ -1,5 +1,6 @@
 #include "node/operations/monitor/uptime_report.h"
 
+#include "base/numbers.h"
 #include "base/utc.h"
 #include "node/operations/monitor/probe.h"
 #include "node/operations/monitor/uptime_outbound.h"
@@ -39,16 +40,6 @@ struct report {
     json_t *days, *events;
     struct uptime_record record;
 };
-
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* ---- values ---- */
 
@@ -92,7 +83,7 @@ static int64_t totals_sum(const struct totals *t)
 
 static void totals_set(const struct report *r, json_t *object, const struct totals *t)
 {
-    int64_t share = t->up_s * UPTIME_WHOLE / later(totals_sum(t), 1); /* rounded down */
+    int64_t share = t->up_s * UPTIME_WHOLE / i64_max(totals_sum(t), 1); /* rounded down */
     json_object_update_new(object, json_pack("{s:o, s:b, s:I, s:I, s:I}", "availability", uptime_percent_json(share),
                                              "met", share >= r->query->target, "up_ms", (json_int_t)t->up_s * 1000,
                                              "down_ms", (json_int_t)t->down_s * 1000, "unmeasured_ms",
@@ -189,7 +180,7 @@ static void day_begin(struct report *r)
     r->day_start_s = r->reached_s;
     for (r->day_end_s = r->reached_s; r->day_end_s <= r->reached_s; midnight_s += DAY_S)
         r->day_end_s = tzif_to_utc(zone, midnight_s + DAY_S);
-    r->day_end_s = earlier(r->day_end_s, r->to_s);
+    r->day_end_s = i64_min(r->day_end_s, r->to_s);
 }
 
 static void day_finish(struct report *r)
@@ -240,8 +231,8 @@ static void advance(struct report *r, int64_t end_s, uint32_t states, struct sli
         r->probed_later = uptime_protocols_in(states, UPTIME_DOWN_CUT_OFF, UPTIME_UP) & LATER_PROTOCOLS;
     else
         states = 0;
-    while (r->reached_s < earlier(end_s, r->to_s)) {
-        int64_t until_s = earlier(end_s, r->day_end_s);
+    while (r->reached_s < i64_min(end_s, r->to_s)) {
+        int64_t until_s = i64_min(end_s, r->day_end_s);
         if (states == UPTIME_NOTHING_PASSED)
             r->unproven_s += until_s - r->reached_s;
         else
@@ -310,15 +301,15 @@ static void bounds_find(struct report *r, struct slice series)
         int64_t start_s = hour_s;
         for (unsigned i = 0; i < r->record.run_n && start_s < q->now_s; i++) {
             if (r->record.runs[i].states && r->record.runs[i].states != UPTIME_NOTHING_PASSED)
-                first_s = earlier(first_s, start_s);
+                first_s = i64_min(first_s, start_s);
             if (r->record.runs[i].states)
                 last_s = hour_s + r->record.runs[i].end;
             start_s = hour_s + r->record.runs[i].end;
         }
     }
-    r->latest_s = q->now_s - last_s <= q->delay_s ? earlier(last_s, q->now_s) : q->now_s;
-    r->from_s = later(later(q->since_s, first_s), q->now_s - (int64_t)UPTIME_KEEP_DAYS * DAY_S);
-    r->to_s = earlier(q->until_s, r->latest_s);
+    r->latest_s = q->now_s - last_s <= q->delay_s ? i64_min(last_s, q->now_s) : q->now_s;
+    r->from_s = i64_max(i64_max(q->since_s, first_s), q->now_s - (int64_t)UPTIME_KEEP_DAYS * DAY_S);
+    r->to_s = i64_min(q->until_s, r->latest_s);
 }
 
 /* ---- the result ---- */

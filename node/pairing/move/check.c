@@ -2,6 +2,7 @@
 #include "node/pairing/move/check.h"
 
 #include "base/json.h"
+#include "base/numbers.h"
 #include "node/core/backup/age.h"
 #include "node/pairing/move/record.h"
 #include "node/pairing/move/users_check.h"
@@ -43,14 +44,9 @@ static int check_read(struct check *k)
     return rc ? rc : k->status;
 }
 
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static uint64_t excess(uint64_t a, uint64_t b)
 {
-    return a - smaller(a, b);
+    return a - u64_min(a, b);
 }
 
 /* With retained mail. */
@@ -200,8 +196,8 @@ static void space_judge(struct check *k, struct store_view *v, const struct stor
     struct store_tiering tiering;
     store_tiering_get(v, &tiering);
     const uint64_t state = excess(json_get_u64(k->offer, "messages"), present->messages) *
-                           smaller(json_get_u64(k->offer, "message_state"), MESSAGE_STATE_MAX);
-    const uint64_t disk = state + smaller(excess(json_get_u64(k->offer, "bytes"), present->bytes),
+                           u64_min(json_get_u64(k->offer, "message_state"), MESSAGE_STATE_MAX);
+    const uint64_t disk = state + u64_min(excess(json_get_u64(k->offer, "bytes"), present->bytes),
                                           json_get_u64(k->offer, "distinct_bytes"));
     const uint64_t state_free = state_available(k->job->services, k->config);
     if (state >= state_free)

@@ -97,7 +97,7 @@ static const json_t *judged(const char *name, const char *listed)
 static void assert_judged(const char *name, const char *listed, const char *state, const char *cause)
 {
     const json_t *b = judged(name, listed);
-    if (!json_is(b, "state", state) || !strstr(json_get_text(b, "cause"), cause))
+    if (!json_member_is(b, "state", state) || !strstr(json_get_text(b, "cause"), cause))
         fail_msg("%s: %s (%s), and not %s (%s)", name, json_get_text(b, "state"), json_get_text(b, "cause"), state,
                  cause);
 }

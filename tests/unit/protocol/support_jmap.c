@@ -61,7 +61,7 @@ static bool changes_read(struct jmap_call *c, struct jmap_changes *changes)
 
 static bool is_titled(const struct jmap_change *change, const char *title)
 {
-    return slice_eq(jmap_slice(json_object_get(change->values, "title")), slice_str(title));
+    return slice_eq(json_slice(json_object_get(change->values, "title")), slice_str(title));
 }
 
 static void prepare(struct jmap_call *c, struct jmap_change *change)

@@ -359,7 +359,7 @@ static void nested_parts_are_decoded_at_every_split(void **state)
     assert_true(jmap_blob_id_narrow(&id, 5, 5, SLICE_LITERAL("quoted-printable")));
     json_t *text = jmap_blob_id_json(&id);
     assert_string_equal(json_string_value(text), repeated("B", "0", 64, "_5-16s_5-5q"));
-    assert_true(jmap_blob_id_parse(jmap_slice(text), &id));
+    assert_true(jmap_blob_id_parse(json_slice(text), &id));
     json_decref(text);
     for (size_t split = 0; split <= range.n; split++) {
         struct jmap_blob_decoder decoder;

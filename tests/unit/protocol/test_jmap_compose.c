@@ -43,7 +43,7 @@ static const char *compose(const char *members, struct buf *out)
     if (!error)
         assert_true(jmap_draft_write(&draft, &(struct jmap_draft_io){bytes_write, blob_read, out}));
     else if (!properties)
-        buf_append_slice(out, jmap_slice(json_object_get(error, "type")));
+        buf_append_slice(out, json_slice(json_object_get(error, "type")));
     for (size_t i = 0; i < json_array_size(properties); i++)
         buf_printf(out, "%s%s", i ? " " : "", json_string_value(json_array_get(properties, i)));
     buf_append_byte(out, 0);

@@ -1,5 +1,7 @@
 #include "node/identity/directory/ldap/status.h"
 
+#include "base/text.h"
+
 #include <time.h>
 
 enum { ACCOUNT_DISABLE = 2 }; /* a bit of userAccountControl */
@@ -15,14 +17,6 @@ const char *const ldap_status_attributes[LDAP_STATUS_ATTRIBUTES] = {
     "krbPrincipalExpiration", /* FreeIPA */
     "ak-active",              /* Authentik */
 };
-
-static bool is_one_of(struct slice value, const char *words)
-{
-    for (struct slice rest = slice_str(words); rest.n;)
-        if (slice_ieq(slice_word(&rest), slice_trim(value)))
-            return true;
-    return false;
-}
 
 /* Takes so many digits off the text. Without them it takes nothing, and returns 0. */
 static int digits_take(struct slice *text, size_t n)
@@ -72,25 +66,25 @@ enum ldap_status ldap_status_read(const char *attribute, struct slice value, int
     const int64_t now = now_ms / 1000;
     uint64_t number;
     int64_t at;
-    if (is_one_of(name, "userAccountControl"))
+    if (words_have("userAccountControl", slice_trim(name)))
         return disabled_if(slice_u64(value, UINT32_MAX, &number) == 0 && (number & ACCOUNT_DISABLE));
-    if (is_one_of(name, "accountExpires")) /* 100 ns since 1601; 0 and INT64_MAX mean never */
+    if (words_have("accountExpires", slice_trim(name))) /* 100 ns since 1601; 0 and INT64_MAX mean never */
         return expired_if(slice_u64(value, INT64_MAX, &number) == 0 && number > 0 &&
                           (int64_t)(number / 10000000) - SECONDS_1601_TO_1970 <= now);
-    if (is_one_of(name, "pwdAccountLockedTime")) /* slapo-ppolicy(5): any other time is a lockout */
+    if (words_have("pwdAccountLockedTime", slice_trim(name))) /* slapo-ppolicy(5): any other time is a lockout */
         return disabled_if(slice_istarts(value, SLICE_LITERAL("00000101")));
-    if (is_one_of(name, "pwdStartTime"))
+    if (words_have("pwdStartTime", slice_trim(name)))
         return generalized_time_parse(value, &at) && at > now ? LDAP_NOT_YET_VALID : LDAP_ENABLED;
-    if (is_one_of(name, "pwdEndTime"))
+    if (words_have("pwdEndTime", slice_trim(name)))
         return expired_if(generalized_time_parse(value, &at) && at <= now);
-    if (is_one_of(name, "krbPrincipalExpiration")) /* the epoch means never */
+    if (words_have("krbPrincipalExpiration", slice_trim(name))) /* the epoch means never */
         return expired_if(generalized_time_parse(value, &at) && at > 0 && at <= now);
-    if (is_one_of(name, "ak-active"))
+    if (words_have("ak-active", slice_trim(name)))
         return ldap_status_read_enabled(value);
-    return disabled_if(is_one_of(value, "true yes on 1 disabled inactive locked suspended"));
+    return disabled_if(words_have("true yes on 1 disabled inactive locked suspended", slice_trim(value)));
 }
 
 enum ldap_status ldap_status_read_enabled(struct slice value)
 {
-    return disabled_if(!is_one_of(value, "true yes on 1 enabled active"));
+    return disabled_if(!words_have("true yes on 1 enabled active", slice_trim(value)));
 }

@@ -5,6 +5,7 @@
 #include "node/identity/auth/web_login.h"
 #include "node/identity/directory/address_tenure.h"
 #include "node/identity/directory/sync/internal.h"
+#include "store/binary.h"
 #include "store/safe_defaults.h"
 
 struct step {
@@ -20,11 +21,6 @@ struct step {
 static char *text(const char *s)
 {
     return (char *)s;
-}
-
-static ProtobufCBinaryData binary(struct slice s)
-{
-    return (ProtobufCBinaryData){s.n, (uint8_t *)s.p};
 }
 
 static char **list_of_one(const struct step *s, const char *item)
@@ -54,8 +50,8 @@ static Merlion__Attribute *attribute_new(const struct step *s, const char *name,
 {
     Merlion__Attribute *attribute = arena_alloc(s->arena, sizeof *attribute);
     merlion__attribute__init(attribute);
-    attribute->name = binary(slice_str(name));
-    attribute->value = binary(value);
+    attribute->name = binary_of(slice_str(name));
+    attribute->value = binary_of(value);
     return attribute;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/bit_prefix.h"
 #include "base/inside.h"
+#include "base/text.h"
 
 #include <stdio.h>
 
@@ -10,14 +11,8 @@ static const char *const obeying[] = {[OBEY_WISHES] = "obey", [OBEY_JUNK] = "jun
 
 bool setting_word_next(struct slice *rest, struct slice *word_r)
 {
-    size_t n = 0;
-    while (rest->n > 0 && (rest->p[0] <= ' ' || rest->p[0] == ','))
-        *rest = slice_from(*rest, 1);
-    while (n < rest->n && rest->p[n] > ' ' && rest->p[n] != ',')
-        n++;
-    *word_r = slice_first(*rest, n);
-    *rest = slice_from(*rest, n);
-    return n > 0;
+    *word_r = slice_token(rest, ",");
+    return word_r->n > 0;
 }
 
 /* ---- networks ---- */
