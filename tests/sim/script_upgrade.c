@@ -1,7 +1,7 @@
 /* Nodes that set format_min, as maild does, in a cluster whose format is older than that. */
 #include "tests/sim/script.h"
 
-enum { LOOK_US = 100 * SIM_MS, WATCH_US = 8 * SIM_S, RESTART_US = 30 * SIM_S };
+enum { LOOK_US = 100 * SIM_MS, REST_US = 2 * SIM_S, WATCH_US = 8 * SIM_S, RESTART_US = 30 * SIM_S };
 
 static void restart_as(struct sim_node *n, uint32_t format_max, uint32_t format_min)
 {
@@ -20,7 +20,7 @@ static void others_restart_as(const struct sim_node *but, uint32_t format_max, u
     for (struct sim_node *n = nodes; n < nodes + NODES; n++)
         if (n != but && n->state == NODE_UP) {
             restart_as(n, format_max, format_min);
-            sim_sleep(2 * SIM_S);
+            sim_sleep(REST_US);
         }
 }
 
