@@ -13,7 +13,8 @@
 
 #include <stdio.h>
 
-enum { LOOK_MS = 500, NAMES_BYTES = 400 /* in one line of the log */ };
+static constexpr int64_t LOOK_MS = 500;
+static constexpr size_t NAMES_BYTES = 400; /* in one line of the log */
 
 static void waits_set(struct node *n, const char *text)
 {

@@ -1,7 +1,8 @@
 /* Nodes that set format_min, as maild does, in a cluster whose format is older than that. */
 #include "tests/sim/script.h"
 
-enum { LOOK_US = 100 * SIM_MS, REST_US = 2 * SIM_S, WATCH_US = 8 * SIM_S, RESTART_US = 30 * SIM_S };
+static constexpr int64_t LOOK_US = INT64_C(100) * SIM_MS, REST_US = INT64_C(2) * SIM_S;
+static constexpr int64_t WATCH_US = INT64_C(8) * SIM_S, RESTART_US = INT64_C(30) * SIM_S;
 
 static void restart_as(struct sim_node *n, uint32_t format_max, uint32_t format_min)
 {
@@ -24,7 +25,7 @@ static void others_restart_as(const struct sim_node *but, uint32_t format_max, u
         }
 }
 
-static int join_run(struct sim_node *n, void *token)
+[[nodiscard]] static int join_run(struct sim_node *n, void *token)
 {
     struct err_detail e = {""};
     return replication_join(sim_disk_dir(n->host), n->name, token, STORE_FORMAT_LIVE, &e);
