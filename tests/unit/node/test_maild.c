@@ -72,8 +72,8 @@ static void test_check(void **state)
     file_write(path_in(dir, "rubbish.conf"), BASIC "[tls]\ncertificate = rubbish.pem\nkey = rubbish.pem\n");
     expect("--config good.conf --check-config", 0, "good.conf: valid");
     expect("--config bad.conf --check-config", 2, "unknown key lisen in [peer]");
-    expect("--config nocert.conf --check-config", 2, "certificate nothere.pem: No such file");
-    expect("--config rubbish.conf --check-config", 2, "certificate rubbish.pem: ");
+    expect("--config nocert.conf --check-config", 2, "key nothere.key: No such file");
+    expect("--config rubbish.conf --check-config", 2, "key rubbish.pem: ");
     shell_in(dir, "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3 -subj /CN=x -addext "
                   "subjectAltName=DNS:soon.test "
                   "-keyout soon.pem -out soon.crt 2>/dev/null && cat soon.crt >>soon.pem");
@@ -87,7 +87,7 @@ static void test_check(void **state)
     expect("--config many.conf --check-config", 2, "many.conf:11: [queue] resolvers = ");
     expect("--config many.conf --check-config", 2, "many.conf:12: [queue] ca_file = nothere.pem: No such file");
     expect("--config many.conf --check-config", 2, "many.conf:14: [filter] milter = ");
-    expect("--config many.conf --check-config", 2, "many.conf:17: [tls] key soon.crt: the file has a certificate, but");
+    expect("--config many.conf --check-config", 2, "many.conf:17: [tls] key soon.crt: expected a PRIVATE KEY");
     file_write(path_in(dir, "resolver.conf"), BASIC "[queue]\nresolvers = dns.example.org\n");
     expect("--config resolver.conf --check-config", 2,
            "resolver.conf:9: [queue] resolvers = dns.example.org: expected");
@@ -187,7 +187,7 @@ static const char reload_script[] =
     "wait_for 'serving clients'; subject\n"
     "sed -i 's/one/two/' tls.conf; kill -HUP $node; wait_for reloaded; subject\n"
     "echo '[tsl]' >>tls.conf; kill -HUP $node; wait_for 'configuration warning.*unknown section'\n"
-    "sed -i 's/two/three/' tls.conf; kill -HUP $node; wait_for 'not reloaded.*three.pem'; subject\n"
+    "sed -i 's/two/three/' tls.conf; kill -HUP $node; wait_for 'not reloaded.*three.key'; subject\n"
     "kill $node; wait $node\n";
 
 static void test_reload(void **state)
