@@ -1,8 +1,10 @@
 /* Nodes that set format_min, as maild does, in a cluster whose format is older than that. */
 #include "tests/sim/script.h"
 
-static constexpr int64_t LOOK_US = INT64_C(100) * SIM_MS, REST_US = INT64_C(2) * SIM_S;
-static constexpr int64_t WATCH_US = INT64_C(8) * SIM_S, RESTART_US = INT64_C(30) * SIM_S;
+static constexpr int64_t LOOK_US = INT64_C(100) * SIM_MS;
+static constexpr int64_t REST_US = INT64_C(2) * SIM_S;
+static constexpr int64_t WATCH_US = INT64_C(8) * SIM_S;
+static constexpr int64_t RESTART_US = INT64_C(30) * SIM_S;
 
 static void restart_as(struct sim_node *n, uint32_t format_max, uint32_t format_min)
 {
