@@ -15,7 +15,7 @@ MUTANTS = {
     "fence-before-finalize": ("apply/apply.c", " && s->st.format >= STORE_FORMAT_MIGRATION", ""),
     "enrolled-before-finalize": ("apply/op_account.c", "s->st.format >= STORE_FORMAT_MIGRATION && ", ""),
     "vacated-before-finalize": ("apply/op_account.c", "s->st.format < STORE_FORMAT_MIGRATION || ", ""),
-    "removed-address-rejoins": ("apply/op_account.c", "migration_address_vacate(s, a->r.address);", ""),
+    "removed-address-rejoins": ("apply/op_account.c", "migration_address_vacate(s, address);", ""),
     "renamed-address-rejoins": ("apply/op_user_rename.c", "migration_address_vacate(s, t.from);", ""),
     "staged-without-old-server": ("views/migration.c", "store_old_server_takes(v, entry.source)", "true"),
 }
