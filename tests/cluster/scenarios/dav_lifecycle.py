@@ -1,4 +1,4 @@
-"""Calendars and contacts as a part of the account: quota, undelete, legal hold, rename, removal and restores."""
+"""Calendars and contacts as a part of the account: quota, undelete, legal hold, rename, removal, restores and the upgrade."""
 import os
 import re
 import shutil
@@ -8,6 +8,7 @@ from support.dav import Dav, calendar, card, event, prop, refusal
 from support.jmap import HttpError
 from support.mailctl import ask, fails
 from support.restore import restore
+from support.upgrading import in_format_of, previous_cluster
 from support.users import user_add
 
 DOMAIN = "firm.example"
@@ -164,14 +165,24 @@ def user_restores(node, ann, bob, work, folder):
     return before, token
 
 
-def another_cluster(t, folder, work, expected):
-    node = t.cluster(nodes=1).nodes[0]
-    node.ctl("domain", "add", DOMAIN)
-    node.ctl("backup", "restore", folder, "--user", ANN)
+def restored_in_format_4(t):
+    """That format re-creates a user without calendars and contacts. After the upgrade, a second restore brings them at their URLs."""
+    source, folder = previous_cluster(t, nodes=1).nodes[0], os.path.join(t.dir, "old-backup")
+    source.ctl("domain", "add", DOMAIN)
+    user_add(source, ANN)
+    ann = Dav(source, ANN)
+    ann.put(ann.calendar + "a.ics", event("a")).ok()
+    ann.put(ann.contacts + "c.vcf", card("c", "Original")).ok()
+    calendar, expected = ann.calendar, contents(ann)
+    source.ctl("backup", "run", folder)
+    with in_format_of(t, "0.5.0") as node:
+        node.ctl("domain", "add", DOMAIN)
+        r = node.ctl("backup", "restore", folder, "--user", ANN, ok=False)
+        check("were NOT restored" in r.stdout + r.stderr, r)
     ann = Dav(node, ANN)
     ann.put(ann.contacts + "early.vcf", card("early", "Early")).ok()
     node.ctl("backup", "restore", folder, "--user", ANN)
-    check(contents(Dav(node, ANN))[work] == expected[work], "URLs and ETags in another cluster")
+    check(contents(Dav(node, ANN))[calendar] == expected[calendar], "URLs and ETags in another cluster")
     check(ann.contacts + "early.vcf" in ann.items(ann.contacts), "a URL from before the second restore")
     node.ctl("user", "rename", ANN, BOB, "--no-alias", "--yes")
     node.ctl("backup", "restore", folder, "--user", ANN)
@@ -199,4 +210,4 @@ def run(t):
     node.start()
     cluster.wait_well()
     check(contents(ann) == before and token_refused(ann, token), "the restore of the cluster")
-    another_cluster(t, folder, work, before)
+    restored_in_format_4(t)

@@ -194,7 +194,8 @@ def release_lives_on(t, version):
     no_disk_is_blamed(node, f"an upgrade from {version}")
     backup_restores(cluster, old_backup, was, version)
     node.stop()
-    t.say(f"a node of {version} lives on: {sum(len(box[1]) for boxes in was['mail'].values() for box in boxes.values())} messages, and its backup")
+    messages = sum(len(box[1]) for boxes in was["mail"].values() for box in boxes.values())
+    t.say(f"a node of {version} lives on: {messages} messages, and its backup")
 
 
 def releases_live_on(t):

@@ -83,7 +83,8 @@ class Site:
             check(formats["format"] == formats["newest"], f"{node.name} serves with {formats}")
         wait_for(lambda: len(queue(self.nodes[0])) == 2, 180, "the due message does not leave")
         arrived = self.arrived()
-        check(arrived == [("82", ["due@remote.example"], "us")] * (max(1, len(arrived)) if may_repeat else 1), f"the smarthost got {arrived}")
+        copies = max(1, len(arrived)) if may_repeat else 1
+        check(arrived == [("82", ["due@remote.example"], "us")] * copies, f"the smarthost got {arrived}")
         for node in readers or self.nodes[:1]:
             compare(node, self.was)
             no_disk_is_blamed(node, "an upgrade")
