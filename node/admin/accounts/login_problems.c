@@ -1,6 +1,7 @@
 /* The verdicts of node/identity/auth/admission.h and the state of the login checks, in words. Main loop. */
 #include "node/admin/accounts/login_problems.h"
 
+#include "base/utc.h"
 #include "node/identity/access/link_record.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/directory/directory_sync.h"
@@ -13,10 +14,6 @@
 #include "node/identity/auth/second_factor.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/auth/totp_state.h"
-
-#include <time.h>
-
-enum { TIME_TEXT_SIZE = 32 };
 
 struct subject {
     struct store_view *v;
@@ -53,19 +50,12 @@ static void account_check(const struct subject *s)
                     "domain resume");
 }
 
-static const char *time_format(uint64_t ms, char out[static TIME_TEXT_SIZE])
-{
-    const time_t seconds = (time_t)(ms / 1000);
-    struct tm tm;
-    return strftime(out, TIME_TEXT_SIZE, "%Y-%m-%d %H:%M UTC", gmtime_r(&seconds, &tm)) ? out : "";
-}
-
 /* For a user who needs app passwords. The last refusal is shown for a day. */
 static void app_password_check(const struct subject *s, bool has_any)
 {
     enum { SHOWN_MS = 24 * 3600 * 1000 };
     struct network_refusal r;
-    char when[TIME_TEXT_SIZE];
+    char when[UTC_TEXT_SIZE];
     char text[512];
     const char *why = second_factor_enrolled(s->v, s->a->id) ? "with a second factor, they need an app password"
                                                              : "an app password is required";
@@ -78,7 +68,7 @@ static void app_password_check(const struct subject *s, bool has_any)
             text, sizeof text,
             "Mail clients cannot log in with the password: %s. A client (%s) at %s tried the right password at %s. "
             "If this was not the user, the password is stolen.",
-            why, r.scope, r.client, time_format(r.time_ms, when));
+            why, r.scope, r.client, utc_text((int64_t)r.time_ms, UTC_MINUTE, when));
         problem_add(s, "app-password-required", text, "user app-password add");
     }
 }
@@ -141,10 +131,10 @@ static void network_check(const struct subject *s)
     const bool by_account = !account_allows_client(s->v, s->a, r.scope, slice_str(r.client));
     if (!by_account && (!p || app_password_allows_client(p, slice_str(r.client))))
         return;
-    char when[TIME_TEXT_SIZE];
+    char when[UTC_TEXT_SIZE];
     (void)snprintf(text, sizeof text,
                    "A login (%s) from %s was refused at %s: that network is not allowed for the %s%s. %s", r.scope,
-                   r.client, time_format(r.time_ms, when), by_account ? "user" : "app password ",
+                   r.client, utc_text((int64_t)r.time_ms, UTC_MINUTE, when), by_account ? "user" : "app password ",
                    by_account ? "" : p->name,
                    r.verified ? "The password or token was right: if this was not the user, it is stolen."
                               : "The password was not checked.");

@@ -1,6 +1,7 @@
 #include "node/admin/accounts/old_login.h"
 
 #include "base/json.h"
+#include "base/utc.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/rename.h"
@@ -8,8 +9,6 @@
 #include "node/identity/directory/old_login.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
-
-#include <time.h>
 
 enum { SHOWN_MAX = 100 };
 
@@ -62,11 +61,9 @@ static json_t *old_logins_scan(const struct admin_call *c)
 static void old_logins_scanned(struct admin_call *c, json_t *found)
 {
     for (size_t i = 0; i < json_array_size(found); i++) {
-        char when[32];
-        struct tm tm = {0};
+        char when[UTC_TEXT_SIZE];
         const json_t *login = json_array_get(found, i);
-        gmtime_r(&(time_t){json_get_int(login, "until_ms") / 1000}, &tm);
-        strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
+        utc_text(json_get_int(login, "until_ms"), UTC_MINUTE, when);
         admin_note(c->answer,
                    json_sprintf("The old address %s logs in until %s.", json_get_string(login, "address"), when));
     }

@@ -2,6 +2,7 @@
 #include "node/admin/accounts/rooms.h"
 
 #include "base/json.h"
+#include "base/utc.h"
 #include "node/admin/accounts/removed_users.h"
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
@@ -17,8 +18,6 @@
 #include "store/removed_users.h"
 #include "store/safe_defaults.h"
 #include "store/user_addresses.h"
-
-#include <time.h>
 
 #define VACATED_ATTRIBUTE "room.vacated" /* when its latest removal began, as an argument of --since */
 #define POLICY_RULE "booking (auto, manual or closed), and capacity and max_minutes (0 to 1000000)"
@@ -167,8 +166,8 @@ bool room_vacate(struct admin_call *c, const char *name)
     unsigned declined = 0;
     Merlion__AttributesSet *set = attributes_command(admin_arena(c), &save);
     if (store_attribute_get(v, owner_account(a.id), SLICE_LITERAL(REMOVED_ROOM_ATTRIBUTE), &policy) != 0) {
-        char now[32];
-        (void)strftime(now, sizeof now, "%FT%TZ", gmtime_r(&(time_t){admin_now_ms(c) / 1000 - 1}, &(struct tm){}));
+        char now[UTC_TEXT_SIZE];
+        utc_text(admin_now_ms(c) - 1000, UTC_RFC3339, now);
         attributes_command_add(admin_arena(c), set, owner_account(a.id), SLICE_LITERAL(VACATED_ATTRIBUTE),
                                arena_copy(admin_arena(c), slice_str(now)));
         policy = policy_get(v, a.id);

@@ -1,4 +1,5 @@
 /* mailctl user show, and the row of a user in lists. Main loop. */
+#include "base/utc.h"
 #include "node/identity/access/access.h"
 #include "node/identity/access/quota_bound.h"
 #include "node/admin/common/leaver_record.h"
@@ -16,7 +17,6 @@
 #include "store/domain_limits.h"
 
 #include <stdio.h>
-#include <time.h>
 
 json_t *user_row(struct store_view *v, const struct store_account *a)
 {
@@ -57,11 +57,9 @@ static void deleted_show(struct store_view *v, const struct store_account *a, js
 
 static void login_show(json_t *data, const struct activity_login *login, const char *protocol)
 {
-    char when[32];
+    char when[UTC_TEXT_SIZE];
     char client[ACTIVITY_ADDRESS_TEXT];
-    struct tm tm = {0};
-    gmtime_r(&(time_t){login->time}, &tm);
-    strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
+    utc_text((int64_t)login->time * 1000, UTC_MINUTE, when);
     activity_login_address(login, client);
     json_array_append_new(json_object_get(data, "last_logins"),
                           json_pack("{s:s, s:o, s:s}", "protocol", protocol, "time_ms",

@@ -1,5 +1,6 @@
 #include "node/admin/audit/steps.h"
 
+#include "base/utc.h"
 #include "node/admin/admin.h"
 #include "node/admin/audit/access_trace.h"
 #include "protocol/backend.h"
@@ -8,7 +9,6 @@
 #include "store/moved_account.h"
 
 #include <stdio.h>
-#include <time.h>
 
 enum {
     OCTETS_MAX =
@@ -465,12 +465,8 @@ static void confined_rows(struct rows *r)
 
 static void time_say(int64_t ms, struct buf *out)
 {
-    time_t s = (time_t)(ms / 1000);
-    struct tm tm = {0};
-    char text[32];
-    gmtime_r(&s, &tm);
-    strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &tm);
-    buf_append_str(out, text);
+    char text[UTC_TEXT_SIZE];
+    buf_append_str(out, utc_text(ms, UTC_SECOND, text));
 }
 
 static json_t *departure_note(const struct trail_gap *gap)

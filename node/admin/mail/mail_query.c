@@ -1,10 +1,9 @@
 #include "node/admin/mail/mail_query.h"
 
 #include "base/escape.h"
+#include "base/utc.h"
 #include "protocol/mime/idn.h"
 #include "protocol/mime/summary.h"
-
-#include <time.h>
 
 static int term_prepare(struct mail_term *t, const char *option, const char *text, struct err_detail *e)
 {
@@ -148,11 +147,9 @@ void shell_option_write(const char *name, const char *value, struct buf *out)
 
 static void time_write(const char *name, int64_t ms, struct buf *out)
 {
-    char text[40];
-    struct tm tm;
-    time_t seconds = (time_t)(ms / 1000);
-    if (ms != INT64_MIN && ms != INT64_MAX && gmtime_r(&seconds, &tm) && strftime(text, sizeof text, "%F %T UTC", &tm))
-        shell_option_write(name, text, out);
+    char text[UTC_TEXT_SIZE];
+    if (ms != INT64_MIN && ms != INT64_MAX)
+        shell_option_write(name, utc_text(ms, UTC_SECOND, text), out);
 }
 
 void mail_query_write(const struct mail_query *q, struct buf *out)
