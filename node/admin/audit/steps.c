@@ -60,26 +60,31 @@ static json_t *node_name(const struct rows *r, uint64_t id)
     return store_member_get(r->view, id, &m) == 0 ? admin_text(m.name) : json_string(id ? "?" : "");
 }
 
+/* Appends the text of a field between two fixed strings, unless it is empty. */
+static void field_say(const struct note_view *v, const char *before, enum note_tag tag, const char *after,
+                      struct buf *out)
+{
+    const struct slice text = note_field_find(v, tag).text;
+    if (text.n == 0)
+        return;
+    buf_append_str(out, before);
+    admin_text_append(out, text);
+    buf_append_str(out, after);
+}
+
 /* " by imap from 192.0.2.7, session 694431a2-1f" */
 static void client_say(const struct note_view *v, struct buf *out)
 {
     struct slice protocol = note_field_find(v, NOTE_PROTOCOL).text, client = note_field_find(v, NOTE_CLIENT).text;
-    struct slice session = note_field_find(v, NOTE_SESSION).text, helo = note_field_find(v, NOTE_HELO).text;
     if (protocol.n == 0)
         return;
     buf_append_str(out, " by ");
     admin_text_append(out, protocol);
     buf_append_str(out, " from ");
     admin_text_append(out, client);
-    if (helo.n) {
-        buf_append_str(out, " (");
-        admin_text_append(out, helo);
-        buf_append_byte(out, ')');
-    }
-    if (session.n && !note_field_find(v, NOTE_ID).text.n) {
-        buf_append_str(out, ", session ");
-        admin_text_append(out, session);
-    }
+    field_say(v, " (", NOTE_HELO, ")", out);
+    if (!note_field_find(v, NOTE_ID).text.n)
+        field_say(v, ", session ", NOTE_SESSION, "", out);
 }
 
 /* ---- rows ---- */
@@ -133,13 +138,6 @@ static void recipients_say(const struct note_view *v, struct buf *out)
         buf_printf(out, " and %u more", n - NAMED_MAX);
 }
 
-static void author_say(const struct note_view *v, struct buf *out)
-{
-    struct slice author = note_field_find(v, NOTE_AUTHOR).text;
-    buf_append_str(out, author.n ? ", with From: " : "");
-    admin_text_append(out, author);
-}
-
 static void status_say(uint64_t status, struct buf *out)
 {
     buf_append_str(out, err_text(-(int)status));
@@ -149,22 +147,15 @@ static void origin_rows(struct rows *r, const struct trail_step *s)
 {
     const struct note_view *v = &s->note;
     struct buf who = {0}, what = {0};
-    struct slice id = note_field_find(v, NOTE_MESSAGE_ID).text, checked = note_field_find(v, NOTE_CHECKED).text;
+    struct slice checked = note_field_find(v, NOTE_CHECKED).text;
     uint64_t size = note_field_find(v, NOTE_SIZE).number, item = note_field_find(v, NOTE_ITEM).number;
-    struct slice user = note_field_find(v, NOTE_WORD).text;
     who_say(v, NOTE_FROM, &who);
     recipients_say(v, &what);
-    if (user.n) {
-        buf_append_str(&what, ", submitted by ");
-        admin_text_append(&what, user);
-    }
+    field_say(v, ", submitted by ", NOTE_WORD, "", &what);
     client_say(v, &what);
-    author_say(v, &what);
+    field_say(v, ", with From: ", NOTE_AUTHOR, "", &what);
     buf_printf(&what, ", %llu bytes", (unsigned long long)size);
-    if (id.n) {
-        buf_append_str(&what, ", ");
-        admin_text_append(&what, id);
-    }
+    field_say(v, ", ", NOTE_MESSAGE_ID, "", &what);
     row_add(r, s, NULL, "received", &who, &what);
     if (checked.n) {
         admin_text_append(&what, checked);
@@ -267,18 +258,13 @@ static void refused_row(struct rows *r, const struct trail_step *s)
 {
     const struct note_view *v = &s->note;
     struct buf who = {0}, what = {0};
-    struct slice checked = note_field_find(v, NOTE_CHECKED).text;
     who_say(v, NOTE_FROM, &who);
     recipients_say(v, &what);
     client_say(v, &what);
-    author_say(v, &what);
+    field_say(v, ", with From: ", NOTE_AUTHOR, "", &what);
     buf_append_str(&what, ": ");
     admin_text_append(&what, note_field_find(v, NOTE_REPLY).text);
-    if (checked.n) {
-        buf_append_str(&what, " [");
-        admin_text_append(&what, checked);
-        buf_append_byte(&what, ']');
-    }
+    field_say(v, " [", NOTE_CHECKED, "]", &what);
     json_t *row = row_add(r, s, NULL, "refused", &who, &what);
     if (row)
         json_object_set_new(row, "recipients", local_recipients(r, v));
@@ -291,22 +277,13 @@ static void sent_row(struct rows *r, const struct trail_step *s)
     const struct note_view *v = &s->note;
     struct buf who = {0}, what = {0};
     struct slice host = note_field_find(v, NOTE_HOST).text, at = note_field_find(v, NOTE_CLIENT).text;
-    struct slice tls = note_field_find(v, NOTE_TLS).text;
     uint64_t outcome = note_field_find(v, NOTE_OUTCOME).number, next = note_field_find(v, NOTE_NEXT).number;
     who_say(v, NOTE_TO, &who);
     admin_text_append(&what, host);
-    if (at.n) {
-        buf_append_str(&what, " [");
-        admin_text_append(&what, at);
-        buf_append_byte(&what, ']');
-    }
+    field_say(v, " [", NOTE_CLIENT, "]", &what);
     buf_append_str(&what, host.n || at.n ? ": " : "");
     admin_text_append(&what, note_field_find(v, NOTE_REPLY).text);
-    if (tls.n) {
-        buf_append_str(&what, " [");
-        admin_text_append(&what, tls);
-        buf_append_byte(&what, ']');
-    }
+    field_say(v, " [", NOTE_TLS, "]", &what);
     if (next)
         buf_printf(&what, " (next attempt in %llu s)", (unsigned long long)next / 1000);
     row_add(r, s, NULL, outcome <= SMTP_FAILED ? outcomes[outcome] : "?", &who, &what);
