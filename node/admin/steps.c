@@ -204,6 +204,7 @@ int admin_sleep(struct admin_call *c, unsigned ms)
 struct scan {
     struct admin_call *call;
     json_t *(*run)(const struct admin_call *c);
+    admin_reader *read;
     json_t *found;
 };
 
@@ -219,6 +220,25 @@ json_t *admin_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call
     if (stop_check(c, NULL))
         return NULL;
     (void)frame_work(step_frame(c), c->host->services->behind, 1, scan_work, &s);
+    return admin_own(c, s.found);
+}
+
+static void read_work(void *arg)
+{
+    struct scan *s = arg;
+    struct store_view *v;
+    if (store_view_open(s->call->host->services->store, &v) != 0)
+        return;
+    s->found = s->read(s->call, v);
+    store_view_close(&v);
+}
+
+json_t *admin_read(struct admin_call *c, struct compute *pool, admin_reader *read)
+{
+    struct scan s = {.call = c, .read = read};
+    if (stop_check(c, NULL))
+        return NULL;
+    (void)frame_work(step_frame(c), pool, 1, read_work, &s);
     return admin_own(c, s.found);
 }
 

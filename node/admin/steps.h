@@ -49,6 +49,10 @@ int admin_ask(struct admin_call *c, struct question *q);
 int admin_sleep(struct admin_call *c, unsigned ms);
 /* Runs `scan` on the thread for bulk work. Its result is as from admin_own, and NULL if the node is stopping. */
 json_t *admin_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call *c));
+/* The same with a view, on services->behind or, for what must not wait behind exports and other bulk work, on services->compute.
+ * The result is also NULL if the store cannot be read. */
+typedef json_t *admin_reader(const struct admin_call *c, struct store_view *v);
+json_t *admin_read(struct admin_call *c, struct compute *pool, admin_reader *read);
 
 /* ---- for making further steps ---- */
 

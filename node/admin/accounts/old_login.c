@@ -2,9 +2,9 @@
 
 #include "base/json.h"
 #include "base/utc.h"
+#include "node/admin/steps.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
-#include "node/admin/common/rename.h"
 #include "node/admin/roles/roles.h"
 #include "node/identity/directory/old_login.h"
 #include "store/command.pb-c.h"
@@ -46,20 +46,16 @@ static bool alias_visit(void *arg, struct attribute_owner alias)
     return json_array_size(s->found) < SHOWN_MAX;
 }
 
-static json_t *old_logins_scan(const struct admin_call *c)
+static json_t *old_logins_scan(const struct admin_call *c, struct store_view *v)
 {
-    struct search s = {.p = &c->principal, .account = json_get_u64(c->answer, "id")};
-    if (store_view_open(c->host->services->store, &s.v))
-        return NULL;
-    s.now_ms = admin_now_ms(c);
-    s.found = json_array();
-    store_attribute_owner_each(s.v, OWNER_ALIAS, NULL, alias_visit, &s);
-    store_view_close(&s.v);
+    struct search s = {v, &c->principal, json_get_u64(c->answer, "id"), admin_now_ms(c), json_array()};
+    store_attribute_owner_each(v, OWNER_ALIAS, NULL, alias_visit, &s);
     return s.found;
 }
 
-static void old_logins_scanned(struct admin_call *c, json_t *found)
+ADMIN_COROUTINE(old_logins_add)
 {
+    json_t *found = admin_read(c, c->host->services->compute, old_logins_scan);
     for (size_t i = 0; i < json_array_size(found); i++) {
         char when[UTC_TEXT_SIZE];
         const json_t *login = json_array_get(found, i);
@@ -68,14 +64,14 @@ static void old_logins_scanned(struct admin_call *c, json_t *found)
                    json_sprintf("The old address %s logs in until %s.", json_get_string(login, "address"), when));
     }
     if (found)
-        json_object_set_new(c->answer, "old_logins", found);
+        json_object_set(c->answer, "old_logins", found);
     admin_ok(c, c->answer);
 }
 
 void admin_old_logins_answer(struct admin_call *c, json_t *user)
 {
     c->answer = user;
-    rename_scan_short(c, old_logins_scan, old_logins_scanned);
+    old_logins_add(c);
 }
 
 /* ---- user old-login ---- */

@@ -121,19 +121,14 @@ json_t *removed_user_note(struct store_view *v, const struct principal *p, struc
     return note;
 }
 
-static json_t *candidates_scan(const struct admin_call *c)
+static json_t *candidates_scan(const struct admin_call *c, struct store_view *v)
 {
-    struct store_view *v = nullptr;
-    if (store_view_open(c->host->services->store, &v) != 0)
-        return nullptr;
-    json_t *rows = removed_users_find(v, &c->principal, &c->request);
-    store_view_close(&v);
-    return rows;
+    return removed_users_find(v, &c->principal, &c->request);
 }
 
 json_t *removed_user_choose(struct admin_call *c, bool may_be_live)
 {
-    json_t *rows = admin_scan(c, candidates_scan);
+    json_t *rows = admin_read(c, c->host->services->behind, candidates_scan);
     const size_t all = json_array_size(rows);
     const bool has_live = json_get_bool(json_array_get(rows, all - 1), "live");
     const size_t n = all - (has_live && !may_be_live);
@@ -240,21 +235,19 @@ void removed_user_reinstate(struct admin_call *c)
 
 /* ---- user removed list ---- */
 
-static json_t *list_scan(const struct admin_call *c)
+static json_t *list_scan(const struct admin_call *c, struct store_view *v)
 {
-    struct search s = {.rows = {.principal = &c->principal,
+    struct search s = {.rows = {.view = v,
+                                .principal = &c->principal,
                                 .domain = slice_str(arg(c, "domain")),
                                 .after = slice_str(arg(c, "after"))}};
-    if (store_view_open(c->host->services->store, &s.rows.view) != 0)
-        return nullptr;
     json_t *rows = search_run(&s);
-    store_view_close(&s.rows.view);
     return json_pack("{s:o, s:s*}", "users", rows, "after", s.rows.last);
 }
 
 ADMIN_COROUTINE(user_removed_list)
 {
-    json_t *found = admin_scan(c, list_scan);
+    json_t *found = admin_read(c, c->host->services->behind, list_scan);
     if (found)
         admin_ok(c, json_incref(found));
     else

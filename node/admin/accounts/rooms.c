@@ -234,15 +234,10 @@ static bool row_add(void *arg, struct slice address, uint64_t account)
 }
 
 /* Not on the main loop, because it reads all users. */
-static json_t *rooms_scan(const struct admin_call *c)
+static json_t *rooms_scan(const struct admin_call *c, struct store_view *v)
 {
-    struct rows rows = {.principal = &c->principal};
-    if (store_view_open(c->host->services->store, &rows.view) != 0)
-        return NULL;
-    rows.rows = json_array();
-    store_user_address_each(rows.view, slice_str(admin_arg_string(&c->request, "domain")),
-                            slice_str(admin_arg_string(&c->request, "after")), row_add, &rows);
-    store_view_close(&rows.view);
+    struct rows rows = {.rows = json_array(), .view = v, .principal = &c->principal};
+    store_user_address_each(v, slice_str(arg(c, "domain")), slice_str(arg(c, "after")), row_add, &rows);
     return json_pack("{s:o, s:s*}", "rooms", rows.rows, "after", rows.last);
 }
 
@@ -250,7 +245,7 @@ ADMIN_COROUTINE(room_list)
 {
     if (!admin_list_view(c))
         return;
-    json_t *found = admin_scan(c, rooms_scan);
+    json_t *found = admin_read(c, c->host->services->behind, rooms_scan);
     if (found)
         admin_ok(c, json_incref(found));
     else

@@ -7,7 +7,6 @@
 #include "node/admin/common/mail.h"
 #include "node/admin/accounts/references.h"
 #include "node/identity/references/referrers.h"
-#include "node/admin/common/rename.h"
 #include "node/admin/steps.h"
 #include "node/groupware/scheduling/leavers.h"
 #include "node/pairing/routes.h"
@@ -17,30 +16,25 @@
 #include "store/removal.h"
 
 /* JSON null: there is no such user. */
-static json_t *scan_with(const struct admin_call *c,
+static json_t *scan_with(const struct admin_call *c, struct store_view *v,
                          json_t *(*find)(struct store_view *, const struct principal *, const struct store_account *))
 {
     char address[ADMIN_ADDRESS_MAX];
-    struct store_view *v;
     struct store_account a;
-    if (store_view_open(c->host->services->store, &v) != 0)
-        return NULL;
     bool exists = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
-    json_t *found = exists ? find(v, &c->principal, &a) : json_null();
-    store_view_close(&v);
-    return found;
+    return exists ? find(v, &c->principal, &a) : json_null();
 }
 
-static json_t *scan(const struct admin_call *c)
+static json_t *scan(const struct admin_call *c, struct store_view *v)
 {
-    return scan_with(c, references_find);
+    return scan_with(c, v, references_find);
 }
 
 json_t *user_references_find(struct admin_call *c)
 {
     if (!admin_sync(c))
         return NULL;
-    json_t *found = admin_scan(c, scan);
+    json_t *found = admin_read(c, c->host->services->behind, scan);
     if (!found)
         admin_fail(c, ERR_UNAVAILABLE, "use another node", "this node cannot read its metadata store");
     return found;
@@ -109,13 +103,14 @@ ADMIN_COROUTINE(references_begin)
 
 /* ---- user add ---- */
 
-static json_t *options_scan(const struct admin_call *c)
+static json_t *options_scan(const struct admin_call *c, struct store_view *v)
 {
-    return scan_with(c, references_find_in_options);
+    return scan_with(c, v, references_find_in_options);
 }
 
-static void options_scanned(struct admin_call *c, json_t *found)
+ADMIN_COROUTINE(inherited_add)
 {
+    const json_t *found = admin_read(c, c->host->services->compute, options_scan);
     json_t *inherits = json_object_get(c->answer, "inherits");
     json_t *added = json_array(), *scripts = json_array();
     for (size_t i = 0; i < json_array_size(found) && json_array_size(inherits) < REFERRERS_MAX; i++) {
@@ -143,13 +138,12 @@ static void options_scanned(struct admin_call *c, json_t *found)
                                           "address: see mailctl user references."));
     json_decref(notes);
     json_decref(added);
-    json_decref(found);
     admin_ok(c, c->answer);
 }
 
 void user_references_inherited(struct admin_call *c)
 {
-    rename_scan_short(c, options_scan, options_scanned);
+    inherited_add(c);
 }
 
 /* ---- user remove and alias remove ---- */

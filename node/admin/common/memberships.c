@@ -37,17 +37,13 @@ static bool alias_visit(void *arg, const struct place_value *list)
     return true;
 }
 
-json_t *memberships_find(struct store *store, const struct principal *p, const char *address)
+json_t *memberships_find(struct store_view *v, const struct principal *p, const char *address)
 {
     char lower[ADMIN_ADDRESS_MAX];
-    struct search s = {0};
-    if (store_view_open(store, &s.v) != 0)
-        return NULL;
-    s.found = json_array();
+    struct search s = {.v = v, .found = json_array()};
     if (store_account_find(s.v, admin_lower(address, lower), &s.account) == 0)
         for (const struct address_place *place = address_places; place->kind; place++)
             if (place->drops_leavers)
                 place_each(s.v, p, place, alias_visit, &s);
-    store_view_close(&s.v);
     return s.found;
 }

@@ -8,9 +8,9 @@
 
 #include <jansson.h>
 
-/* A new array of {"alias", "target"}, with an element for each spelling that a list uses. NULL if the store cannot be read.
+/* A new array of {"alias", "target"}, with an element for each spelling that a list uses.
  * p: NULL, or whose domains to search. */
-json_t *memberships_find(struct store *s, const struct principal *p, const char *address);
+json_t *memberships_find(struct store_view *v, const struct principal *p, const char *address);
 /* Does this target of an alias name the user, directly or by another address of theirs? */
 bool membership_names(struct store_view *v, struct slice target, const struct store_account *account);
 

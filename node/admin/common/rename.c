@@ -20,44 +20,6 @@ void rename_begin(struct admin_call *c, admin_handler *then)
     admin_synced(c, then);
 }
 
-struct scan {
-    struct compute_job job;
-    struct admin_call *call;
-    json_t *(*run)(const struct admin_call *c);
-    void (*then)(struct admin_call *c, json_t *found);
-    json_t *found;
-};
-
-static void scan_work(struct compute_job *job)
-{
-    struct scan *s = container_of(job, struct scan, job);
-    s->found = s->run(s->call);
-}
-
-static void scan_done(struct task *t)
-{
-    struct scan *s = container_of(t, struct scan, job.task);
-    admin_turn_begin(s->call);
-    s->then(s->call, s->found);
-    admin_turn_end(s->call);
-    mem_free(s);
-}
-
-void rename_scan_short(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
-                       void (*then)(struct admin_call *c, json_t *found))
-{
-    if (!admin_is_member(c->host)) {
-        then(c, NULL);
-        return;
-    }
-    struct scan *s = mem_alloc(sizeof *s);
-    *s = (struct scan){.job = {.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work},
-                       .call = c,
-                       .run = scan,
-                       .then = then};
-    compute_submit(c->host->services->compute, &s->job);
-}
-
 static json_t *notes_of(json_t *answer)
 {
     if (!json_object_get(answer, "notes"))

@@ -7,10 +7,6 @@
 /* Brings the arguments into stored form and waits for a read barrier; then `then`, or the call fails. */
 void rename_begin(struct admin_call *c, admin_handler *then);
 
-/* Runs `scan` on another thread, then `then`, which owns the result. That is NULL if the node is stopping.
- * Unlike admin_scan, it does not wait behind exports and other bulk work. */
-void rename_scan_short(struct admin_call *c, json_t *(*scan)(const struct admin_call *c),
-                       void (*then)(struct admin_call *c, json_t *found));
 /* Adds what still refers to `name` to c->answer as "remaining", with notes. Takes the reference, which may be NULL. */
 void rename_remaining(struct admin_call *c, json_t *found, const char *name);
 /* Does the domain's directory or OIDC provider name its users by address? False if the store cannot be read. */

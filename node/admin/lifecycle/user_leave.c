@@ -241,9 +241,9 @@ static Merlion__Command *record_prepare(struct admin_call *c, struct lifecycle *
     return command;
 }
 
-static json_t *lists_find(const struct admin_call *c)
+static json_t *lists_find(const struct admin_call *c, struct store_view *v)
 {
-    return memberships_find(c->host->services->store, &c->principal, arg(c, "address"));
+    return memberships_find(v, &c->principal, arg(c, "address"));
 }
 
 static json_t *referrers_scan(const struct admin_call *c)
@@ -257,7 +257,7 @@ static void order_run(struct admin_call *c, struct lifecycle *l)
     const json_t *referrers = is_given(c, "forward") ? admin_scan(c, referrers_scan) : NULL;
     bool has_order = is_given(c, "hand_meetings_to") || admin_arg_bool(&c->request, "cancel_meetings");
     size_t meetings = has_order ? 0 : json_array_size(user_meetings_find(c));
-    json_t *lists = admin_scan(c, lists_find);
+    json_t *lists = admin_read(c, c->host->services->behind, lists_find);
     if (!leaver_read(l))
         return;
     if (!lists) {
