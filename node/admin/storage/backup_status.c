@@ -3,6 +3,7 @@
 #include "node/admin/storage/backup_status.h"
 
 #include "base/json.h"
+#include "node/admin/steps.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/encryption.h"
 #include "node/transfer/backup/records.h"
@@ -15,12 +16,6 @@ enum { WAIT_MS = 5000, ROWS_MAX = 50 };
 
 static const char *const counts[] = {"messages", "added_bytes", "lost", "damaged", "damaged_files", "points"};
 enum { COUNT_N = sizeof counts / sizeof counts[0] };
-
-struct inquiry {
-    struct question question;
-    struct admin_call *call;
-    struct trail *trail;
-};
 
 void admin_backup_result_record(struct admin_call *c, const json_t *answer)
 {
@@ -177,59 +172,47 @@ static json_t *rows_of(struct store_view *v, struct trail *trail)
     return rows;
 }
 
-static json_t *answer_of(struct inquiry *inquiry, struct store_view *v)
+static json_t *answer_of(const struct question *q, struct trail *trail, struct store_view *v)
 {
-    const struct question *q = &inquiry->question;
     json_t *silent = json_array();
 
     for (unsigned i = 0; i < q->without_n; i++)
         json_array_append_new(silent, admin_node_name(v, q->without[i]));
     for (unsigned i = 0; i < q->answer_n; i++)
         if (q->answers[i].heard)
-            trail_take(inquiry->trail, q->answers[i].node, buf_slice(&q->answers[i].bytes));
+            trail_take(trail, q->answers[i].node, buf_slice(&q->answers[i].bytes));
         else
             json_array_append_new(silent, admin_node_name(v, q->answers[i].node));
-    json_t *answer = json_pack("{s:o, s:o, s:[]}", "backups", rows_of(v, inquiry->trail), "silent", silent, "notes");
+    json_t *answer = json_pack("{s:o, s:o, s:[]}", "backups", rows_of(v, trail), "silent", silent, "notes");
     for (size_t i = 0; i < json_array_size(silent); i++)
         admin_incomplete(answer, json_sprintf("%s did not answer: its backups are not listed.",
                                               json_string_value(json_array_get(silent, i))));
     return answer;
 }
 
-static void answered(struct task *t)
+ADMIN_COROUTINE(status_ask)
 {
-    struct inquiry *inquiry = container_of(t, struct inquiry, question.task);
-    struct admin_call *c = inquiry->call;
-    struct store_view *v = admin_view(c);
-
-    if (v) {
-        json_t *data = answer_of(inquiry, v);
-        records_add(c->host->services, data);
-        admin_ok(c, data);
-    }
-    question_close(&inquiry->question);
-    trail_free(&inquiry->trail);
-    mem_free(inquiry);
-}
-
-static void status_ask(struct admin_call *c)
-{
-    struct inquiry *inquiry = mem_zalloc(sizeof *inquiry);
+    struct question q = {.kind = QUESTION_TRACE, .wait_ms = WAIT_MS};
     struct search_query query;
 
-    inquiry->call = c;
-    inquiry->trail = trail_new(&(struct trail_config){.until_ms = INT64_MAX, .audit = true});
-    inquiry->question = (struct question){
-        .task.run = answered, .home = &c->host->loop->queue, .kind = QUESTION_TRACE, .wait_ms = WAIT_MS};
-    struct keys *keys = trail_word(inquiry->trail);
+    struct trail *trail = trail_new(&(struct trail_config){.until_ms = INT64_MAX, .audit = true});
+    struct keys *keys = trail_word(trail);
     keys_add(keys, note_key_by_command());
     keys_add(keys, note_key_text(NOTE_COMMAND, SLICE_LITERAL("backup")));
     keys_add(keys, note_key_text(NOTE_COMMAND, SLICE_LITERAL("backup run")));
     keys_add(keys, note_key_text(NOTE_COMMAND, SLICE_LITERAL("backup verify")));
-    ENSURE(trail_next(inquiry->trail, &query));
-    search_query_write(&query, &inquiry->question.ask);
+    ENSURE(trail_next(trail, &query));
+    search_query_write(&query, &q.ask);
     search_query_close(&query);
-    questions_ask(c->host->questions, &inquiry->question);
+    (void)admin_ask(c, &q);
+    struct store_view *v = admin_view(c);
+    if (v) {
+        json_t *data = answer_of(&q, trail, v);
+        records_add(c->host->services, data);
+        admin_ok(c, data);
+    }
+    question_close(&q);
+    trail_free(&trail);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
