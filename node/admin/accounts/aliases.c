@@ -218,11 +218,6 @@ static json_t *references_scan(const struct admin_call *c)
     return mentions_find_with_referrers(c->host->services->store, &c->principal, arg(c, "address"));
 }
 
-static void notes_add(struct admin_call *c, const json_t *referrers, const char *predicate)
-{
-    json_array_extend(json_object_get(admin_result(c), "notes"), admin_own(c, referrers_notes(referrers, predicate)));
-}
-
 static void sweep_report(struct admin_call *c, json_t *before)
 {
     if (!user_references_sweep_wait(c, before) || json_array_size(before) == 0)
@@ -231,8 +226,8 @@ static void sweep_report(struct admin_call *c, json_t *before)
     for (size_t i = json_array_size(before); i-- > 0;)
         if (!after || referrers_have(after, json_array_get(before, i)))
             json_array_remove(before, i);
-    notes_add(c, before, "no longer refers to this address");
-    notes_add(c, after, "still refers to this address");
+    admin_referrers_note(admin_result(c), before, "no longer refers to this address");
+    admin_referrers_note(admin_result(c), after, "still refers to this address");
     if (json_array_size(before) > 0)
         admin_note(admin_result(c), json_sprintf("The removed references return if the alias is added again within %d "
                                                  "days, with one of its former targets.",

@@ -222,20 +222,15 @@ static const char *word_doubt(struct store_view *v, const struct principal *p, c
 
 void admin_list_options_warn(const struct admin_call *c, struct store_view *v, struct slice alias, json_t *data)
 {
-    json_t *notes = json_array();
     for (const struct list_option *option = options; option < options + OPTION_COUNT; option++) {
         struct slice rest = option == options ? store_list_senders(v, alias) : store_list_send_as(v, alias);
         while (rest.n > 0 && json_object_get(c->request.args, option->argument)) {
             struct slice word = split_next(&rest, 0);
             const char *doubt = word_doubt(v, &c->principal, option, word);
             if (doubt)
-                json_array_append_new(notes,
-                                      json_sprintf("Warning: %.*s %s.", (int)word.n, (const char *)word.p, doubt));
+                admin_note(data, json_sprintf("Warning: %.*s %s.", (int)word.n, (const char *)word.p, doubt));
         }
     }
-    if (json_array_size(notes) > 0)
-        json_object_set(data, "notes", notes);
-    json_decref(notes);
 }
 
 size_t admin_list_options_show(struct store_view *v, struct slice alias, json_t *row)

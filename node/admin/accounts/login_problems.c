@@ -19,14 +19,14 @@ struct subject {
     struct store_view *v;
     const struct store_account *a;
     int64_t now_ms;
-    json_t *problems, *notes;
+    json_t *problems, *answer;
 };
 
 /* command: of mailctl; may be NULL. */
 static void problem_add(const struct subject *s, const char *code, const char *text, const char *command)
 {
     json_array_append_new(s->problems, json_pack("{s:s, s:s}", "code", code, "text", text));
-    json_array_append_new(s->notes, command ? json_sprintf("%s See: mailctl %s", text, command) : json_string(text));
+    admin_note(s->answer, command ? json_sprintf("%s See: mailctl %s", text, command) : json_string(text));
 }
 
 static struct slice attribute_of(const struct subject *s, const char *name)
@@ -155,7 +155,8 @@ static void user_check(const struct subject *s)
 
 void login_problems_show(const struct admin_call *c, struct store_view *v, const struct store_account *a, json_t *data)
 {
-    const struct subject s = {v, a, admin_now_ms(c), json_array(), json_array()};
+    const struct subject s = {v, a, admin_now_ms(c), json_array(), data};
+    json_object_set_new(data, "login_problems", s.problems);
     enum account_kind kind = account_kind_get(v, a->id);
     if (kind == KIND_SHARED)
         problem_add(&s, "shared-mailbox", "Nobody can log in to a shared mailbox.", "share list");
@@ -163,8 +164,4 @@ void login_problems_show(const struct admin_call *c, struct store_view *v, const
         problem_add(&s, "leaver", "The user has left, and cannot log in.", "user reinstate");
     else
         user_check(&s);
-    json_object_set_new(data, "login_problems", s.problems);
-    if (json_array_size(s.notes))
-        json_object_set(data, "notes", s.notes);
-    json_decref(s.notes);
 }

@@ -126,17 +126,14 @@ ADMIN_COROUTINE(inherited_add)
         }
         json_decref(entry);
     }
-    json_t *notes = referrers_notes(added, "already names this address, which now means the new user");
-    json_array_extend(json_object_get(c->answer, "notes"), notes);
-    json_decref(notes);
-    notes = referrers_notes(scripts, "names this address. A redirect that was written for a previous owner does not "
-                                     "reach the new user");
-    json_array_extend(json_object_get(c->answer, "notes"), notes);
+    admin_referrers_note(c->answer, added, "already names this address, which now means the new user");
+    admin_referrers_note(c->answer, scripts,
+                         "names this address. A redirect that was written for a previous owner does not "
+                         "reach the new user");
     json_decref(scripts);
     if (!found)
         admin_note(c->answer, json_string("This node could not check the settings, lists and Sieve scripts for the "
                                           "address: see mailctl user references."));
-    json_decref(notes);
     json_decref(added);
     admin_ok(c, c->answer);
 }

@@ -90,10 +90,9 @@ static bool asked_for(const json_t *names, const char *name)
 static void tlsa_warn(struct admin_call *c, json_t *data)
 {
     (void)c;
-    json_object_set_new(
-        data, "notes",
-        json_pack("[s]", "The certificates get new keys. If TLSA records refer to the old keys, senders defer mail "
-                         "until you publish the records that mailctl domain dns prints after the renewal."));
+    admin_note(data,
+               json_string("The certificates get new keys. If TLSA records refer to the old keys, senders defer mail "
+                           "until you publish the records that mailctl domain dns prints after the renewal."));
 }
 
 /* Trouble that is over by now is what makes the leader try. */

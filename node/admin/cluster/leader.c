@@ -11,7 +11,7 @@ static void transfer_answer(struct admin_call *c, const char *leader)
 {
     json_t *data = json_pack("{s:s}", "leader", leader);
     if (!leader[0])
-        json_object_set_new(data, "notes", json_pack("[s]", "The new leader is not known yet: see mailctl status."));
+        admin_note(data, json_string("The new leader is not known yet: see mailctl status."));
     admin_ok(c, data);
 }
 
@@ -81,15 +81,11 @@ static void names_compare(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, status.task);
     struct slice rest = slice_str(admin_arg_string(&c->request, "value"));
-    json_t *notes = json_array();
     for (struct slice name = slice_word(&rest); name.n > 0; name = slice_word(&rest))
         if (!is_known(&c->status, name))
-            json_array_append_new(notes, json_sprintf("Warning: no node or zone is named %.*s, so that name has no "
-                                                      "effect. See: mailctl node list",
-                                                      (int)name.n, (const char *)name.p));
-    if (json_array_size(notes))
-        json_object_set(c->answer, "notes", notes);
-    json_decref(notes);
+            admin_note(c->answer, json_sprintf("Warning: no node or zone is named %.*s, so that name has no "
+                                               "effect. See: mailctl node list",
+                                               (int)name.n, (const char *)name.p));
     admin_ok(c, c->answer);
 }
 

@@ -27,6 +27,8 @@ void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struc
 struct store_view *admin_list_view(struct admin_call *c);
 /* admin_view, and in it the account that an argument names. NULL: the call has failed. */
 struct store_view *admin_account_view(struct admin_call *c, const char *argument, struct store_account *a_r);
+/* Appends referrers_notes to the "notes" of an answer, which it has afterwards in any case. */
+void admin_referrers_note(json_t *data, const json_t *referrers, const char *predicate);
 /* An admin_call.after for the removal of the argument "address": whoever gets it next would get all that points there. */
 void admin_orphans_find(struct admin_call *c, json_t *data);
 

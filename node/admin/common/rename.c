@@ -1,6 +1,7 @@
 /* The common parts of the operations that rename. Main loop. */
 #include "node/admin/common/rename.h"
 
+#include "node/admin/common/mail.h"
 #include "node/identity/references/referrers.h"
 #include "node/identity/directory/sync/attributes.h"
 #include "store/domains.h"
@@ -20,20 +21,11 @@ void rename_begin(struct admin_call *c, admin_handler *then)
     admin_synced(c, then);
 }
 
-static json_t *notes_of(json_t *answer)
-{
-    if (!json_object_get(answer, "notes"))
-        json_object_set_new(answer, "notes", json_array());
-    return json_object_get(answer, "notes");
-}
-
 void rename_remaining(struct admin_call *c, json_t *found, const char *name)
 {
     char predicate[ADMIN_ADDRESS_MAX];
     snprintf(predicate, sizeof predicate, "still refers to %s", name);
-    json_t *notes = referrers_notes(found, predicate);
-    json_array_extend(notes_of(c->answer), notes);
-    json_decref(notes);
+    admin_referrers_note(c->answer, found, predicate);
     if (!found)
         admin_note(c->answer, json_sprintf("The node is stopping and did not check what still refers to %s.", name));
     json_object_set_new(c->answer, "remaining", found ? found : json_null());

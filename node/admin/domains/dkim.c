@@ -97,11 +97,9 @@ static void alias_keys_add(void *arg, const char *setting)
 
 static void aliases_note(struct admin_call *c, json_t *data)
 {
-    json_object_set_new(
-        data, "notes",
-        json_pack("[o]", json_sprintf("Its domain aliases have keys and records of their own: run mailctl "
-                                      "domain dns for each name in mailctl domain alias list %s.",
-                                      arg(c, "name"))));
+    admin_note(data, json_sprintf("Its domain aliases have keys and records of their own: run mailctl "
+                                  "domain dns for each name in mailctl domain alias list %s.",
+                                  arg(c, "name")));
 }
 
 static void keys_propose(struct making *m, struct slice old_text)

@@ -6,6 +6,7 @@
 #include "node/admin/accounts/user_references.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/commands.h"
+#include "node/admin/common/mail.h"
 #include "node/admin/common/mentions.h"
 #include "node/identity/references/referrers.h"
 #include "node/admin/common/rename.h"
@@ -72,9 +73,7 @@ static void ended_note(struct admin_call *c, const json_t *before, const json_t 
         if (is_kind(json_array_get(ended, i), "forward"))
             admin_incomplete(c->answer, json_sprintf("The forward of %s did not follow: set it again.",
                                                      json_get_text(json_array_get(ended, i), "name")));
-    json_t *notes = referrers_notes(ended, "did not follow, and no longer refers to the user");
-    json_array_extend(json_object_get(c->answer, "notes"), notes);
-    json_decref(notes);
+    admin_referrers_note(c->answer, ended, "did not follow, and no longer refers to the user");
     json_decref(ended);
 }
 

@@ -257,16 +257,14 @@ static void finish(struct deleted *d)
         json_object_set_new(data, "shown", json_integer((json_int_t)json_array_size(d->rows)));
         json_object_set_new(data, "matched", json_integer((json_int_t)d->matched));
     }
-    json_t *notes = json_array();
     if (d->present)
-        json_array_append_new(notes, json_sprintf("Messages skipped because %s already has them: %llu", d->to,
-                                                  (unsigned long long)d->present));
+        admin_note(data, json_sprintf("Messages skipped because %s already has them: %llu", d->to,
+                                      (unsigned long long)d->present));
     if (folders)
-        json_array_append_new(notes, json_sprintf("Folders %s: %zu",
-                                                  d->is_list || d->dry_run ? "that can be re-created" : "re-created",
-                                                  folders));
+        admin_note(data, json_sprintf("Folders %s: %zu",
+                                      d->is_list || d->dry_run ? "that can be re-created" : "re-created", folders));
     if (json_array_size(d->rows) == 0 && !d->present && !folders && deleted_selects_mail(d->call))
-        json_array_append_new(notes, json_string("No matching deleted mail is retained."));
+        admin_note(data, json_string("No matching deleted mail is retained."));
     if (d->exceeds_quota)
         admin_incomplete(admin_result(d->call),
                          json_string("This would be refused: over quota; raise it with mailctl user quota"));
@@ -276,16 +274,11 @@ static void finish(struct deleted *d)
     if (d->message && d->purged_left && !d->is_list && json_array_size(d->rows) == 0)
         admin_incomplete(admin_result(d->call), json_string("The message was purged. See mailctl mail purge list."));
     if (d->discarded_left && !d->is_list)
-        json_array_append_new(
-            notes, json_sprintf("Discarded messages that were left out: %llu. To restore them, add --discarded.",
-                                (unsigned long long)d->discarded_left));
+        admin_note(data, json_sprintf("Discarded messages that were left out: %llu. To restore them, add --discarded.",
+                                      (unsigned long long)d->discarded_left));
     if (d->purged_left && !d->is_list)
-        json_array_append_new(
-            notes, json_sprintf("Purged messages that were left out: %llu. Only undoing the purge restores them.",
-                                (unsigned long long)d->purged_left));
-    if (json_array_size(notes))
-        json_object_set(data, "notes", notes);
-    json_decref(notes);
+        admin_note(data, json_sprintf("Purged messages that were left out: %llu. Only undoing the purge restores them.",
+                                      (unsigned long long)d->purged_left));
     if (d->came)
         log_event(LOG_INFO, "deleted mail brought back", LOG_S("user", d->address), LOG_U("messages", d->came));
     json_object_update_new(admin_result(d->call), data);

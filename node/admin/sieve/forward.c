@@ -129,8 +129,7 @@ static void current_report(struct admin_call *c, json_t *data)
                                            "targets", admin_texts(forward.targets), "keep", !on || forward.keep));
     json_object_set_new(data, "set_by", on ? json_string(set_by_name(forward.by_user)) : json_null());
     if (on && !forward.keep && s.active.version)
-        json_object_set_new(
-            data, "notes", json_pack("[s]", "Without --keep, the user's Sieve script does not run on forwarded mail."));
+        admin_note(data, json_string("Without --keep, the user's Sieve script does not run on forwarded mail."));
 }
 
 static int request_parse(const struct admin_call *c, struct store_view *v, struct arena *a, const json_t *list,

@@ -326,8 +326,7 @@ static void deactivation_report(struct admin_call *c, json_t *data)
     const char *role = admin_arg_bool(&c->request, "before")  ? "before"
                        : admin_arg_bool(&c->request, "after") ? "after"
                                                               : "active";
-    json_object_set_new(data, "notes",
-                        json_pack("[o]", json_sprintf("%s has no %s script now.", arg(c, "owner"), role)));
+    admin_note(data, json_sprintf("%s has no %s script now.", arg(c, "owner"), role));
 }
 
 static void activate(struct admin_call *c)
@@ -348,9 +347,8 @@ static void activate(struct admin_call *c)
 static void global_deletion_report(struct admin_call *c, json_t *data)
 {
     (void)c;
-    json_object_set_new(
-        data, "notes",
-        json_pack("[s]", "A script that includes it without :optional now fails, and later scripts do not run."));
+    admin_note(data,
+               json_string("A script that includes it without :optional now fails, and later scripts do not run."));
 }
 
 static void sieve_delete(struct admin_call *c)
