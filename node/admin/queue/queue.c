@@ -1,6 +1,7 @@
 /* The queue, for operators: what waits, why, and what to do with it. */
 #include "node/admin/queue/queue.h"
 #include "node/admin/common/commands.h"
+#include "node/admin/common/mail.h"
 #include "node/identity/access/access.h"
 #include "node/core/runtime/proposal.h"
 #include "protocol/admin/result.h"
@@ -19,8 +20,8 @@ static void list_done(struct queue_scan *s)
     if (s->status)
         admin_fail(c, s->status, NULL, "cannot read the metadata store: %s", err_text(s->status));
     else
-        admin_ok(c, json_pack("{s:O, s:o, s:o}", "queue", s->rows, "shown", queue_json_number(json_array_size(s->rows)),
-                              "matched", queue_json_number(s->matched)));
+        admin_ok(c, json_pack("{s:O, s:o, s:o}", "queue", s->rows, "shown", number(json_array_size(s->rows)), "matched",
+                              number(s->matched)));
     queue_scan_free(s);
 }
 
@@ -57,7 +58,7 @@ static json_t *joined(const struct history *h, struct slice names)
     while (names.n) {
         size_t n = slice_find(names, 0);
         if (!h->only_queued || json_object_getn(h->queued, (const char *)names.p, n))
-            json_array_append_new(list, queue_json_text(slice_first(names, n)));
+            json_array_append_new(list, admin_text(slice_first(names, n)));
         names = slice_from(names, n + 1);
     }
     return list;
@@ -73,12 +74,12 @@ static bool history_reply(void *arg_, const struct store_queue_reply *r)
         return true;
     }
     json_array_append_new(
-        h->rows, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:o}", "time_ms", json_integer(a->at_ms),
-                           "attempt", queue_json_number(a->attempt), "recipients", recipients, "node",
-                           queue_json_holder(h->v, a->node), "host", queue_json_text(a->host), "address",
-                           queue_json_text(a->address), "tls", queue_json_text(a->tls), "outcome",
-                           r->kind < sizeof outcome_names / sizeof *outcome_names ? outcome_names[r->kind] : "?",
-                           "reply", queue_json_text(r->text)));
+        h->rows,
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:o}", "time_ms", json_integer(a->at_ms), "attempt",
+                  number(a->attempt), "recipients", recipients, "node", queue_json_holder(h->v, a->node), "host",
+                  admin_text(a->host), "address", admin_text(a->address), "tls", admin_text(a->tls), "outcome",
+                  r->kind < sizeof outcome_names / sizeof *outcome_names ? outcome_names[r->kind] : "?", "reply",
+                  admin_text(r->text)));
     return true;
 }
 
@@ -109,9 +110,9 @@ static bool show_leg(void *arg_, const struct store_queue_leg *l)
         store_queue_attempt_each(s->history.v, l->item, l->leg, history_attempt, &s->history);
     json_decref(s->history.queued);
     json_array_append_new(s->legs,
-                          json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o}", "leg", queue_json_number(l->leg),
-                                    "destination", queue_json_text(to.destination), "state",
-                                    queue_state_names[l->state], "attempts", queue_json_number(l->attempts), "next_ms",
+                          json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:o}", "leg", number(l->leg), "destination",
+                                    admin_text(to.destination), "state", queue_state_names[l->state], "attempts",
+                                    number(l->attempts), "next_ms",
                                     l->state == QUEUE_WAITING ? json_integer(l->due_ms) : json_null(), "node",
                                     l->state == QUEUE_LEASED ? queue_json_holder(s->history.v, l->holder) : json_null(),
                                     "recipients", to.list));
@@ -121,11 +122,10 @@ static bool show_leg(void *arg_, const struct store_queue_leg *l)
 static json_t *item_json(const struct store_queue_item *i, struct show *s)
 {
     char hash[2 * BODY_HASH_SIZE + 1];
-    for (size_t n = 0; n < BODY_HASH_SIZE; n++)
-        snprintf(hash + 2 * n, 3, "%02x", i->hash.b[n]);
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:b, s:b, s:o, s:o}", "id", queue_json_number(i->id),
-                     "session", queue_json_text(i->session), "sender", queue_json_text(i->sender), "size",
-                     queue_json_number(i->size - i->skip), "received_ms", json_integer(i->received_ms), "expires_ms",
+    hex_encode(slice_make(i->hash.b, sizeof i->hash.b), hash);
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:b, s:b, s:o, s:o}", "id", number(i->id), "session",
+                     admin_text(i->session), "sender", admin_text(i->sender), "size", number(i->size - i->skip),
+                     "received_ms", json_integer(i->received_ms), "expires_ms",
                      i->expires_ms == INT64_MAX ? json_null() : json_integer(i->expires_ms), "body", hash, "held",
                      i->held, "canceled", i->canceled, "legs", s->legs, "attempts", s->history.rows);
 }
@@ -134,7 +134,7 @@ static void queue_show(struct admin_call *c)
 {
     struct store_queue_item item;
     uint64_t id;
-    int r = slice_u64(queue_arg(c, "id"), UINT64_MAX, &id);
+    int r = slice_u64(slice_str(arg(c, "id")), UINT64_MAX, &id);
     if (r) {
         admin_fail(c, ERR_INVALID, "see: mailctl queue list", "invalid queue ID");
         return;
@@ -180,9 +180,9 @@ static const char *spared_text(const struct queue_scan *s)
 static json_t *control_answer(const struct control *k)
 {
     const struct queue_scan *s = k->scan;
-    json_t *data = json_pack("{s:o}", "messages", queue_json_number(k->changed));
+    json_t *data = json_pack("{s:o}", "messages", number(k->changed));
     if (s->spared) {
-        json_object_set_new(data, "skipped", queue_json_number(s->spared));
+        json_object_set_new(data, "skipped", number(s->spared));
         admin_incomplete(data, json_sprintf("Skipped %llu: %s.", (unsigned long long)s->spared, spared_text(s)));
     }
     return data;
@@ -340,18 +340,16 @@ static void queue_stats(struct admin_call *c)
     store_queue_destination_each(v, destination_see, &s);
     for (unsigned i = 0; i < s.n; i++) {
         const struct store_queue_destination *d = &s.top[i];
-        json_array_append_new(s.rows,
-                              json_pack("{s:o, s:o, s:o, s:o, s:o}", "destination", queue_json_text(d->name), "waiting",
-                                        queue_json_number(d->waiting), "delivering", queue_json_number(d->leased),
-                                        "held", queue_json_number(d->held), "next_ms",
-                                        d->first_due_ms == INT64_MAX ? json_null() : json_integer(d->first_due_ms)));
+        json_array_append_new(
+            s.rows, json_pack("{s:o, s:o, s:o, s:o, s:o}", "destination", admin_text(d->name), "waiting",
+                              number(d->waiting), "delivering", number(d->leased), "held", number(d->held), "next_ms",
+                              d->first_due_ms == INT64_MAX ? json_null() : json_integer(d->first_due_ms)));
     }
     int64_t age = t.oldest_ms ? replication_trusted_ms(c->host->services->replication) - t.oldest_ms : 0;
-    admin_ok(c, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "messages", queue_json_number(t.items),
-                          "recipients", queue_json_number(t.recipients), "bytes", queue_json_number(t.bytes), "waiting",
-                          queue_json_number(t.waiting), "delivering", queue_json_number(t.leased), "held",
-                          queue_json_number(t.held), "oldest_ms", json_integer(age > 0 ? age : 0), "destination_count",
-                          queue_json_number(s.destinations), "destinations", s.rows));
+    admin_ok(c, json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "messages", number(t.items), "recipients",
+                          number(t.recipients), "bytes", number(t.bytes), "waiting", number(t.waiting), "delivering",
+                          number(t.leased), "held", number(t.held), "oldest_ms", json_integer(age > 0 ? age : 0),
+                          "destination_count", number(s.destinations), "destinations", s.rows));
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

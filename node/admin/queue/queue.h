@@ -52,12 +52,9 @@ void queue_scan_free(struct queue_scan *s);
  * A copy that waits for room belongs to its account. */
 bool queue_item_in_reach(struct store_view *v, const struct principal *p, const struct store_queue_item *item);
 /* An argument of the call, "" without it. */
-struct slice queue_arg(struct admin_call *c, const char *name);
 
 /* ---- values of answers: new references ---- */
 
-json_t *queue_json_text(struct slice s); /* whatever is in it */
-json_t *queue_json_number(uint64_t n);
 json_t *queue_json_holder(struct store_view *v, uint64_t node);
 
 /* The recipients of a leg as a principal sees them. For a copy that waits for room, that is the account. A confined principal sees

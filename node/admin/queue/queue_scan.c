@@ -1,4 +1,6 @@
 /* All of the queue that the arguments of a call name. On the compute pool: a queue may be long. */
+#include "base/split.h"
+#include "node/admin/common/mail.h"
 #include "node/identity/access/access.h"
 #include "node/admin/queue/queue.h"
 #include "node/identity/directory/domain_tenure.h"
@@ -23,22 +25,12 @@ static struct slice text_cut(struct slice s, size_t max)
     return slice_first(s, max);
 }
 
-json_t *queue_json_text(struct slice s)
-{
-    return admin_text(s);
-}
-
-json_t *queue_json_number(uint64_t n)
-{
-    return json_integer((json_int_t)n);
-}
-
 json_t *queue_json_holder(struct store_view *v, uint64_t node)
 {
     struct store_member m;
     if (node == QUEUE_PARKED)
         return json_string("(moving)");
-    return store_member_get(v, node, &m) == 0 ? queue_json_text(m.name) : queue_json_number(node);
+    return store_member_get(v, node, &m) == 0 ? admin_text(m.name) : number(node);
 }
 
 struct leg_reader {
@@ -53,7 +45,7 @@ static void recipient_show(struct queue_recipients *to, struct slice address)
 {
     to->found = to->found || idn_is_same(address, to->wanted);
     if (to->list)
-        json_array_append_new(to->list, queue_json_text(address));
+        json_array_append_new(to->list, admin_text(address));
 }
 
 static bool recipient_read(void *arg, unsigned place, const struct store_queue_recipient *r)
@@ -99,11 +91,9 @@ struct last_replies {
 
 static bool names_have(struct slice names, struct slice wanted)
 {
-    for (size_t n; names.n; names = slice_from(names, n + 1)) {
-        n = slice_find(names, 0);
-        if (idn_is_same(slice_first(names, n), wanted))
+    while (names.n)
+        if (idn_is_same(split_next(&names, 0), wanted))
             return true;
-    }
     return false;
 }
 
@@ -146,7 +136,7 @@ static json_t *reply_json(const struct queue_scan *s, const struct store_queue_l
         return json_string("quarantined: suspected spam or a mail loop, forwarded only if released");
     uint32_t finished = l->state == QUEUE_LEASED ? l->attempts - 1 : l->attempts;
     store_queue_reply_each(s->view, l->item, l->leg, finished, reply_see, &last);
-    json_t *text = queue_json_text(text_cut(last.n > 1 ? buf_slice(&last.named) : last.first, SHOWN_TEXT_MAX));
+    json_t *text = admin_text(text_cut(last.n > 1 ? buf_slice(&last.named) : last.first, SHOWN_TEXT_MAX));
     buf_close(&last.named);
     return text;
 }
@@ -168,13 +158,12 @@ static void leg_row(struct queue_scan *s, const struct store_queue_leg *l)
     const struct store_queue_item *i = &s->item;
     struct queue_recipients to = {.list = json_array()};
     queue_recipients_read(s->view, &s->call->principal, l, &to);
-    json_t *row = json_pack("{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "id", queue_json_number(i->id),
-                            "leg", queue_json_number(l->leg), "destination", queue_json_text(to.destination), "state",
-                            queue_state_names[l->state], "attempts", queue_json_number(l->attempts), "received_ms",
-                            json_integer(i->received_ms), "next_ms",
-                            l->state == QUEUE_WAITING ? json_integer(l->due_ms) : json_null(), "size",
-                            queue_json_number(i->size - i->skip), "sender", queue_json_text(i->sender), "recipients",
-                            to.list, "reply", to.has_hidden ? json_string("") : reply_json(s, l));
+    json_t *row = json_pack(
+        "{s:o, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "id", number(i->id), "leg", number(l->leg),
+        "destination", admin_text(to.destination), "state", queue_state_names[l->state], "attempts",
+        number(l->attempts), "received_ms", json_integer(i->received_ms), "next_ms",
+        l->state == QUEUE_WAITING ? json_integer(l->due_ms) : json_null(), "size", number(i->size - i->skip), "sender",
+        admin_text(i->sender), "recipients", to.list, "reply", to.has_hidden ? json_string("") : reply_json(s, l));
     json_object_set_new(row, "node", l->state == QUEUE_LEASED ? queue_json_holder(s->view, l->holder) : json_null());
     json_object_set_new(row, "quarantined", json_boolean(i->flags & QUEUE_QUARANTINED));
     json_array_append_new(s->rows, row);
@@ -329,12 +318,6 @@ void queue_scan_free(struct queue_scan *s)
     mem_free(s);
 }
 
-struct slice queue_arg(struct admin_call *c, const char *name)
-{
-    const char *value = admin_arg_string(&c->request, name);
-    return slice_str(value ? value : "");
-}
-
 /* 0, or the call has failed. */
 static int ids_take(struct admin_call *c, struct queue_scan *s)
 {
@@ -369,14 +352,14 @@ static int filter_take(struct admin_call *c, struct queue_scan *s)
 {
     struct queue_filter *f = &s->filter;
     int64_t age = 0;
-    struct slice older = queue_arg(c, "older_than");
-    *f = (struct queue_filter){.sender = without_last_dot(queue_arg(c, "sender")),
-                               .recipient =
-                                   without_last_dot(slice_str(address_ascii(queue_arg(c, "recipient"), s->recipient))),
-                               .domain = without_first_at(without_last_dot(queue_arg(c, "domain"))),
-                               .state = queue_arg(c, "state"),
-                               .only_quarantined = json_is_true(json_object_get(c->request.args, "quarantined")),
-                               .received_before = INT64_MAX};
+    struct slice older = slice_str(arg(c, "older_than"));
+    *f = (struct queue_filter){
+        .sender = without_last_dot(slice_str(arg(c, "sender"))),
+        .recipient = without_last_dot(slice_str(address_ascii(slice_str(arg(c, "recipient")), s->recipient))),
+        .domain = without_first_at(without_last_dot(slice_str(arg(c, "domain")))),
+        .state = slice_str(arg(c, "state")),
+        .only_quarantined = admin_arg_bool(&c->request, "quarantined"),
+        .received_before = INT64_MAX};
     if (older.n && duration_parse(older, DURATION_MAX_MS, &age)) {
         admin_fail(c, ERR_INVALID, NULL, "invalid age %.*s: expected a duration such as 90s, 10m, 4h or 2d",
                    (int)older.n, (const char *)older.p);
