@@ -2,6 +2,7 @@
 #include "node/admin/domains/publish.h"
 #include "node/admin/admin.h"
 #include "node/admin/domains/dmarc_advice.h"
+#include "node/admin/steps.h"
 #include "node/transport/domain/check.h"
 #include "node/transport/domain/topology.h"
 #include "node/frontend/tls/tls.h"
@@ -59,86 +60,59 @@ struct domain_shown admin_chains_read(const struct question *q, uint64_t node)
     return (struct domain_shown){0};
 }
 
-typedef void records_taker(struct admin_call *c, struct domain_records *r); /* takes them over */
-struct records_flow {
-    struct question question;
-    struct domain_records records;
-    struct admin_call *call;
-    records_taker *then;
-};
-
-static void chains_got(struct task *t)
+static void tlsa_add(const struct replication_status *s, const struct question *chains, struct domain_records *r)
 {
-    struct records_flow *f = container_of(t, struct records_flow, question.task);
-    const struct replication_status *s = &f->call->status;
     struct domain_shown shown[REPLICATION_MEMBERS_MAX];
     unsigned n = 0;
     for (unsigned i = 0; i < s->n; i++)
         if (s->members[i].hostname[0] && s->members[i].role >= 0) {
-            shown[n] = admin_chains_read(&f->question, s->members[i].id);
+            shown[n] = admin_chains_read(chains, s->members[i].id);
             shown[n++].node = &s->members[i];
         }
     if (n)
-        domain_records_tlsa_add(&f->records, shown, n);
-    admin_turn_begin(f->call);
-    f->then(f->call, &f->records);
-    admin_turn_end(f->call);
-    question_close(&f->question);
-    mem_free(f);
+        domain_records_tlsa_add(r, shown, n);
 }
 
-static void topology_got(struct task *t)
+static void status_got(struct task *t)
 {
-    struct records_flow *f = container_of(t, struct records_flow, question.task);
-    struct question *q = &f->question;
-    domain_topology_add(&f->records, f->call->host->services, &f->call->status, q);
-    question_close(q);
-    q->task.run = chains_got;
-    q->kind = QUESTION_CHAINS;
-    if (f->records.clients)
-        buf_append_str(&q->ask, f->records.clients);
-    questions_ask(f->call->host->questions, q);
+    admin_wake(container_of(t, struct admin_call, status.task));
 }
 
-/* With the members' status in the call. */
-static void records_get(struct admin_call *c, records_taker *then)
+/* A step (node/admin/steps.h). The caller closes the records. */
+static bool records_get(struct admin_call *c, struct domain_records *r)
 {
-    struct records_flow *f = mem_zalloc(sizeof *f);
-    struct question *q = &f->question;
-    if (!admin_needs_member(c) || !records_open(c, &f->records)) {
-        mem_free(f);
-        return;
-    }
-    f->call = c;
-    f->then = then;
-    *q = (struct question){
-        .task.run = topology_got, .home = &c->host->loop->queue, .kind = QUESTION_TOPOLOGY, .wait_ms = WAIT_MS};
+    struct question q = {.kind = QUESTION_TOPOLOGY, .wait_ms = WAIT_MS};
+    admin_status(c, false, 1000, status_got); /* host names come from the members */
+    if (!admin_wait(c) || !admin_needs_member(c) || !records_open(c, r))
+        return false;
     for (unsigned i = 0; i < c->status.n; i++)
         if (!c->status.members[i].hostname[0] && !c->status.members[i].self)
-            q->without[q->without_n++] = c->status.members[i].id;
-    questions_ask(c->host->questions, q);
+            q.without[q.without_n++] = c->status.members[i].id;
+    (void)admin_ask(c, &q);
+    domain_topology_add(r, c->host->services, &c->status, &q);
+    question_close(&q);
+    q.kind = QUESTION_CHAINS;
+    if (r->clients)
+        buf_append_str(&q.ask, r->clients);
+    (void)admin_ask(c, &q);
+    tlsa_add(&c->status, &q, r);
+    question_close(&q);
+    return true;
 }
 
 /* ---- domain dns ---- */
 
-static void dns_print(struct admin_call *c, struct domain_records *r)
+ADMIN_COROUTINE(domain_dns)
 {
+    struct domain_records r;
+    if (!records_get(c, &r))
+        return;
     json_t *rows = json_array();
-    for (unsigned i = 0; i < r->n; i++)
-        if (!r->list[i].unasked)
-            json_array_append_new(rows, json_pack("{s:o}", "record", record_text(&r->list[i])));
-    domain_records_close(r);
+    for (unsigned i = 0; i < r.n; i++)
+        if (!r.list[i].unasked)
+            json_array_append_new(rows, json_pack("{s:o}", "record", record_text(&r.list[i])));
+    domain_records_close(&r);
     admin_ok(c, json_pack("{s:o}", "records", rows));
-}
-
-static void dns_got(struct task *t)
-{
-    records_get(container_of(t, struct admin_call, status.task), dns_print);
-}
-
-static void domain_dns(struct admin_call *c)
-{
-    admin_status(c, false, 1000, dns_got); /* host names come from the members */
 }
 
 /* ---- domain check ---- */
@@ -196,28 +170,21 @@ static void found(void *arg, const struct list *findings)
     admin_dmarc_advise(c, result, dmarc_step);
 }
 
-static void check_begin(struct admin_call *c, struct domain_records *r)
+ADMIN_COROUTINE(domain_check)
 {
+    struct domain_records r;
     struct err_detail e;
+    if (!records_get(c, &r))
+        return;
     const struct domain_check_config config = {.loop = c->host->loop,
                                                .services = c->host->services,
                                                .resolvers = c->host->config->queue_resolvers,
                                                .ca_file = c->host->config->queue_ca_file,
                                                .done = found,
                                                .arg = c};
-    int rc = domain_check_begin(&config, r, &e);
+    int rc = domain_check_begin(&config, &r, &e);
     if (rc)
         admin_fail(c, rc, NULL, "%s", e.text);
-}
-
-static void check_got(struct task *t)
-{
-    records_get(container_of(t, struct admin_call, status.task), check_begin);
-}
-
-static void domain_check(struct admin_call *c)
-{
-    admin_status(c, false, 1000, check_got);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
