@@ -155,7 +155,6 @@ static void invited_user_add(struct admin_call *c, struct slice name)
 
 static void user_invite(struct admin_call *c)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
     struct slice name;
     int64_t expires_ms;
@@ -166,7 +165,7 @@ static void user_invite(struct admin_call *c)
     struct store_view *v = expiry_read(c, LINK_INVITE, &expires_ms) ? admin_view(c) : NULL;
     if (!v)
         return;
-    bool exists = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
+    bool exists = admin_account_find(v, arg(c, "address"), &a);
     if (exists)
         invite_link_make(c);
     else

@@ -153,16 +153,9 @@ static void share_list(struct admin_call *c)
 static void share_changed(struct admin_call *c, json_t *data)
 {
     struct store_account a;
-    char address[ADMIN_ADDRESS_MAX];
-    struct slice name = admin_lower(arg(c, "address"), address);
     struct store_view *v = admin_view_if_possible(c);
-    if (!v)
-        return;
-    if (store_account_find(v, name, &a) == 0) {
-        json_t *shares = rows_of(v, &c->principal, a.id);
-        json_object_update(data, shares);
-        json_decref(shares);
-    }
+    if (admin_account_find(v, arg(c, "address"), &a))
+        json_object_update_new(data, rows_of(v, &c->principal, a.id));
 }
 
 static void share_created(struct admin_call *c, json_t *data)

@@ -19,9 +19,8 @@
 static json_t *scan_with(const struct admin_call *c, struct store_view *v,
                          json_t *(*find)(struct store_view *, const struct principal *, const struct store_account *))
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
-    bool exists = store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0;
+    bool exists = admin_account_find(v, arg(c, "address"), &a);
     return exists ? find(v, &c->principal, &a) : json_null();
 }
 

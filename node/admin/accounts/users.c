@@ -200,12 +200,8 @@ static void user_name(struct admin_call *c)
 static bool password_is_local(struct admin_call *c)
 {
     struct store_account a;
-    char address[ADMIN_ADDRESS_MAX];
     struct store_view *v = admin_view_if_possible(c);
-    if (!v)
-        return true;
-    bool external =
-        store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0 && account_uses_directory(v, &a, NULL);
+    bool external = admin_account_find(v, arg(c, "address"), &a) && account_uses_directory(v, &a, NULL);
     if (external)
         admin_fail(c, ERR_DENIED, "change it in the directory, or run: mailctl user app-password add ADDRESS NAME",
                    "the password of %s is kept in the domain's LDAP directory", arg(c, "address"));
@@ -216,10 +212,8 @@ static bool password_is_local(struct admin_call *c)
 static void revoked_app_passwords_find(struct admin_call *c)
 {
     struct store_account a;
-    char address[ADMIN_ADDRESS_MAX];
     struct store_view *v = admin_view_if_possible(c);
-    if (!v || store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS ||
-        store_account_find(v, admin_lower(arg(c, "address"), address), &a) != 0)
+    if (!v || store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS || !admin_account_find(v, arg(c, "address"), &a))
         return;
     json_t *valid = user_credentials_describe(c, v, &a);
     json_object_set(admin_result(c), "revoked_app_passwords", json_object_get(valid, "app_passwords"));
@@ -256,10 +250,8 @@ static enum account_state lock_wanted(const struct admin_call *c)
 static void kept_lock_report(struct admin_call *c, json_t *data, enum account_state wanted)
 {
     struct store_account a;
-    char address[ADMIN_ADDRESS_MAX];
     struct store_view *v = admin_view_if_possible(c);
-    if (!v || store_account_find(v, admin_lower(arg(c, "address"), address), &a) ||
-        !account_state_is_stricter(a.state, wanted))
+    if (!admin_account_find(v, arg(c, "address"), &a) || !account_state_is_stricter(a.state, wanted))
         return;
     json_object_set_new(data, "kept_state", json_string(admin_state_names[a.state]));
     admin_note(data, json_sprintf("The user %s, because the lock `%s` stays in place. See: mailctl user unlock --help",
@@ -374,11 +366,7 @@ static void user_unlock(struct admin_call *c)
 static void quota_changed(struct admin_call *c, json_t *data)
 {
     struct store_account a;
-    char address[ADMIN_ADDRESS_MAX];
-    struct store_view *v = admin_view_if_possible(c);
-    if (!v)
-        return;
-    if (store_account_find(v, admin_lower(arg(c, "address"), address), &a) == 0)
+    if (admin_account_find(admin_view_if_possible(c), arg(c, "address"), &a))
         json_object_update_new(
             data, json_pack("{s:o, s:o}", "quota", number(a.quota_bytes), "quota_messages", number(a.quota_messages)));
 }

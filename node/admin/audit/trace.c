@@ -2,6 +2,7 @@
  * what follows from them, on the compute pool. */
 #include "node/admin/audit/access_trace.h"
 #include "node/admin/audit/steps.h"
+#include "node/admin/common/mail.h"
 #include "node/admin/common/moment.h"
 #include "node/core/runtime/address.h"
 #include "protocol/admin/result.h"
@@ -54,12 +55,11 @@ static void word_add(struct trace_flow *f, struct store_view *v, const char *tex
 {
     struct slice word = slice_str(text);
     struct store_account a;
-    char lower[ADMIN_ADDRESS_MAX];
     keys_add(keys, note_key_text(NOTE_FROM, word));
     keys_add(keys, note_key_text(NOTE_MESSAGE_ID, word));
     keys_add(keys, note_key_text(NOTE_ID, word));
     domain_add(keys, word);
-    if (!access_reaches(v, &f->call->principal, word) || store_account_find(v, admin_lower(text, lower), &a))
+    if (!access_reaches(v, &f->call->principal, word) || !admin_account_find(v, text, &a))
         return;
     keys_add(keys, note_key_number(NOTE_ACCOUNT, a.id));
     trail_account(f->trail, a.id, a.address);

@@ -2,6 +2,7 @@
 
 #include "base/json.h"
 #include "base/utc.h"
+#include "node/admin/common/mail.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/identity/auth/admission.h"
@@ -104,10 +105,9 @@ bool leaver_user_is_released(struct store_view *v, const json_t *user)
 
 json_t *leaver_user_make(struct store_view *v, struct slice address)
 {
-    char lower[ADMIN_ADDRESS_MAX];
     struct store_account a;
     json_t *user = json_pack("{s:o}", "address", admin_text(address));
-    if (store_account_find(v, admin_lower(json_get_text(user, "address"), lower), &a) == 0)
+    if (admin_account_find(v, json_get_text(user, "address"), &a))
         json_object_update_new(user,
                                json_pack("{s:I, s:I}", "id", (json_int_t)a.id, "created_ms", (json_int_t)a.created_ms));
     else if (released_s(v, user) >= 0)

@@ -46,6 +46,12 @@ void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struc
     admin_ok(c, data);
 }
 
+bool admin_account_find(struct store_view *v, const char *address, struct store_account *a_r)
+{
+    char lower[ADMIN_ADDRESS_MAX];
+    return v && store_account_find(v, admin_lower(address, lower), a_r) == 0;
+}
+
 /* The address may be the one from before a rename. */
 static void unknown_user_fail(struct admin_call *c, struct store_view *v, const char *address)
 {

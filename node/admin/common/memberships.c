@@ -2,6 +2,7 @@
 #include "node/admin/common/memberships.h"
 
 #include "node/admin/admin.h"
+#include "node/admin/common/mail.h"
 #include "node/identity/references/places.h"
 #include "node/identity/directory/old_login.h"
 #include "store/account_names.h"
@@ -39,9 +40,8 @@ static bool alias_visit(void *arg, const struct place_value *list)
 
 json_t *memberships_find(struct store_view *v, const struct principal *p, const char *address)
 {
-    char lower[ADMIN_ADDRESS_MAX];
     struct search s = {.v = v, .found = json_array()};
-    if (store_account_find(s.v, admin_lower(address, lower), &s.account) == 0)
+    if (admin_account_find(s.v, address, &s.account))
         for (const struct address_place *place = address_places; place->kind; place++)
             if (place->drops_leavers)
                 place_each(s.v, p, place, alias_visit, &s);

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "node/admin/common/mail.h"
 #include "node/admin/dry_run.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/attributes.h"
@@ -275,14 +276,13 @@ void admin_directory_user_detach(struct arena *a, struct Merlion__AttributesSet 
 /* Sets an attribute of the user in the argument "address", if that came from a directory. A value only replaces another. */
 static void attribute_set(struct admin_call *c, const char *name, const char *value, admin_handler *then)
 {
-    char lower[ADMIN_ADDRESS_MAX];
     struct store_account account;
     struct arena *a = admin_arena(c);
     Merlion__Command command;
     struct store_view *v = admin_view(c);
     if (!v)
         return;
-    bool managed = store_account_find(v, admin_lower(admin_arg_string(&c->request, "address"), lower), &account) == 0 &&
+    bool managed = admin_account_find(v, admin_arg_string(&c->request, "address"), &account) &&
                    attribute_value(v, owner_account(account.id), ATTRIBUTE_DIRECTORY_ID).n > 0;
     if (!managed || c->request.preview || (value[0] && attribute_value(v, owner_account(account.id), name).n == 0)) {
         then(c);

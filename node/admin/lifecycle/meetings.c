@@ -2,6 +2,7 @@
 #include "node/admin/lifecycle/meetings.h"
 
 #include "base/json.h"
+#include "node/admin/common/mail.h"
 #include "node/core/runtime/frame.h"
 #include "node/identity/sharing/colleagues.h"
 
@@ -15,12 +16,11 @@ static int successor_check(const struct lifecycle *l, const struct store_account
 
 int meetings_order_take(struct admin_call *c, struct lifecycle *l, struct err_detail *e)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
     bool hands = admin_arg_given(&c->request, "hand_meetings_to");
     if (hands == admin_arg_bool(&c->request, "cancel_meetings"))
         return hands ? err_set(e, ERR_INVALID, "specify --hand-meetings-to or --cancel-meetings, not both") : 0;
-    bool exists = hands && store_account_find(l->view, admin_lower(arg(c, "hand_meetings_to"), address), &a) == 0;
+    bool exists = hands && admin_account_find(l->view, arg(c, "hand_meetings_to"), &a);
     json_object_set_new(json_object_get(l->record, "todo"), "meetings",
                         exists ? leaver_user_make(l->view, a.address) : json_object());
     return hands ? successor_check(l, exists ? &a : NULL, e) : 0;

@@ -1,5 +1,6 @@
 /* The life cycle of a user's Sieve scripts, forward and vacation reply. Main loop. */
 #include "base/json.h"
+#include "node/admin/common/mail.h"
 #include "node/admin/lifecycle/secured_items.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/vacation.h"
@@ -46,13 +47,12 @@ static Merlion__Command *script_next(struct lifecycle *l, const char *name)
 /* Empty: the user has been removed, or somebody else has got the address. */
 static struct slice target_now(const struct lifecycle *l, const json_t *target)
 {
-    char lower[ADMIN_ADDRESS_MAX];
     struct store_account a;
     struct slice address = slice_str(json_get_text(target, "address"));
     if (leaver_user_find(l->view, target, &a))
         return slice_ieq(a.address, address) ? address : a.address;
     bool is_lost = json_get_int(target, "id") || leaver_user_is_released(l->view, target) ||
-                   store_account_find(l->view, admin_lower(json_get_text(target, "address"), lower), &a) == 0;
+                   admin_account_find(l->view, json_get_text(target, "address"), &a);
     return is_lost ? slice_str("") : address;
 }
 

@@ -1,6 +1,7 @@
 /* mailctl user leave and user reinstate: they check the order and write it into the record, which leaver_run.c carries out.
  * Main loop. */
 #include "base/json.h"
+#include "node/admin/common/mail.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/lifecycle/leaver_run.h"
@@ -37,9 +38,8 @@ static json_t *todo_of(const struct lifecycle *l)
 
 static int user_check(const struct admin_call *c, const struct lifecycle *l, struct err_detail *e)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_account now;
-    if (store_account_find(l->view, admin_lower(arg(c, "address"), address), &now) || now.id != l->account.id)
+    if (!admin_account_find(l->view, arg(c, "address"), &now) || now.id != l->account.id)
         return err_set(e, ERR_CONFLICT, "the address has changed hands meanwhile");
     if (l->account.id == c->principal.account)
         return err_set(e, ERR_DENIED, "you cannot end your own access: ask another administrator");
@@ -346,14 +346,13 @@ static void undo_run(struct admin_call *c, struct lifecycle *l)
 
 ADMIN_COROUTINE(user_reinstate)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
     struct slice record;
     struct lifecycle l = {.call = c};
     struct store_view *v = admin_view(c);
     if (!v)
         return;
-    if (is_given(c, "as") || is_given(c, "id") || store_account_find(v, admin_lower(arg(c, "address"), address), &a) ||
+    if (is_given(c, "as") || is_given(c, "id") || !admin_account_find(v, arg(c, "address"), &a) ||
         store_attribute_get(v, owner_account(a.id), SLICE_LITERAL(LEAVER_ATTRIBUTE), &record))
         removed_user_reinstate(c);
     else if (leaver_read(&l))

@@ -7,6 +7,7 @@
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
 #include "node/admin/common/commands.h"
+#include "node/admin/common/mail.h"
 #include "node/admin/logins/session.h"
 #include "node/admin/steps.h"
 
@@ -57,11 +58,9 @@ static void live_user_remove(struct admin_call *c, uint64_t erased)
     op.if_account = erased;
     op.erase = erased != 0;
     json_t *found = user_references_find(c);
-    char text[ADMIN_ADDRESS_MAX];
     struct store_account a;
     struct store_view *v = found && !erased ? admin_view_if_possible(c) : NULL;
-    const bool is_cut =
-        v && store_account_find(v, admin_lower(op.address, text), &a) == 0 && removal_cuts_retention(v, &a);
+    const bool is_cut = admin_account_find(v, op.address, &a) && removal_cuts_retention(v, &a);
     if (!found || !room_vacate(c, op.address) ||
         !admin_commit(c, &command, "address", "see: mailctl user list; to release a legal hold: mailctl user release"))
         return;

@@ -1,6 +1,7 @@
 #include "node/admin/logins/web_logins.h"
 
 #include "node/admin/common/attributes.h"
+#include "node/admin/common/mail.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/web_login_write.h"
 
@@ -95,12 +96,11 @@ static void web_login_remove(struct admin_call *c)
 /* The command itself reports a user who does not exist. */
 static void end_then(struct admin_call *c, const char *argument, bool only_if_locked, admin_handler *then)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
     struct store_view *v = admin_view(c);
     if (!v)
         return;
-    bool found = store_account_find(v, admin_lower(admin_arg_string(&c->request, argument), address), &a) == 0;
+    bool found = admin_account_find(v, admin_arg_string(&c->request, argument), &a);
     if (found && (only_if_locked ? !account_logs_in(a.state) : a.id != c->principal.account))
         removal_start(c, a.id, 0, then);
     else
