@@ -169,7 +169,7 @@ static void change(struct admin_call *c)
 {
     struct edit e = {.call = c};
     Merlion__Command command;
-    e.view = admin_scope_find(c, "for", SCOPE_ANY, &e.scope) ? admin_list_view(c) : NULL;
+    e.view = admin_scope_find(c, "for", SCOPE_ANY, &e.scope);
     if (!e.view)
         return;
     e.set = attributes_command(&e.arena, &command);
@@ -270,7 +270,7 @@ static void list(struct admin_call *c)
 {
     struct admin_scope scope;
     struct page page = {0};
-    page.view = admin_scope_find(c, "for", SCOPE_ANY, &scope) ? admin_list_view(c) : NULL;
+    page.view = admin_scope_find(c, "for", SCOPE_ANY, &scope);
     if (!page.view)
         return;
     json_t *cursor = json_loads(arg(c, "after"), 0, NULL);

@@ -47,20 +47,29 @@ int admin_scope_parse(struct store_view *v, const char *text, unsigned kinds, st
     return store_domain_find(v, name, &domain) ? err_set(e, ERR_NOTFOUND, "no such domain: %s", text) : 0;
 }
 
-bool admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds, struct admin_scope *scope_r)
+struct store_view *admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds,
+                                    struct admin_scope *scope_r)
 {
     struct err_detail why;
     const char *text = admin_arg_string(&c->request, argument);
     struct store_view *v = admin_view(c);
     if (!v)
-        return false;
+        return NULL;
     int rc = admin_scope_parse(v, text, kinds, scope_r, &why);
     if (rc == 0)
-        return true;
+        return v;
     const char *hint = kinds & SCOPE_USER ? "see: mailctl user list" : "see: mailctl alias list";
     bool address = (kinds & (SCOPE_USER | SCOPE_ALIAS)) && (!(kinds & SCOPE_DOMAIN) || (text && strchr(text, '@')));
     admin_fail(c, rc, address ? hint : "see: mailctl domain list", "%s", why.text);
-    return false;
+    return NULL;
+}
+
+struct store_view *admin_scope_if_possible(struct admin_call *c, const char *argument, unsigned kinds,
+                                           struct admin_scope *scope_r)
+{
+    struct err_detail ignored;
+    struct store_view *v = admin_view_if_possible(c);
+    return v && admin_scope_parse(v, arg(c, argument), kinds, scope_r, &ignored) == 0 ? v : NULL;
 }
 
 json_t *admin_words(struct slice stored)

@@ -31,8 +31,12 @@ struct admin_scope {
  * Returns 0, or ERR_INVALID or ERR_NOTFOUND with the reason in e. Any thread. */
 int admin_scope_parse(struct store_view *v, const char *text, unsigned kinds, struct admin_scope *scope_r,
                       struct err_detail *e);
-/* The same for an argument of the call. False: the call has failed. */
-bool admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds, struct admin_scope *scope_r);
+/* The same for an argument of the call. Returns admin_view. NULL: the call has failed. */
+struct store_view *admin_scope_find(struct admin_call *c, const char *argument, unsigned kinds,
+                                    struct admin_scope *scope_r);
+/* The same where the call can do without, as in admin_call.after: NULL does not fail it. */
+struct store_view *admin_scope_if_possible(struct admin_call *c, const char *argument, unsigned kinds,
+                                           struct admin_scope *scope_r);
 
 /* A value of words with spaces between them, as a new JSON array. Any thread. */
 json_t *admin_words(struct slice stored);

@@ -97,9 +97,7 @@ json_t *directory_field_write(struct slice stored)
 static bool stored_find(struct admin_call *c, bool required, struct admin_scope *scope_r, struct buf *out)
 {
     struct slice stored;
-    if (!admin_scope_find(c, "domain", SCOPE_DOMAIN, scope_r))
-        return false;
-    struct store_view *v = admin_view(c);
+    struct store_view *v = admin_scope_find(c, "domain", SCOPE_DOMAIN, scope_r);
     if (!v)
         return false;
     if (store_attribute_get(v, scope_r->owner, SLICE_LITERAL(ATTRIBUTE_LDAP), &stored) == 0)

@@ -38,9 +38,7 @@ static bool target_find(struct admin_call *c, bool must_be_configured, struct ta
 {
     struct slice stored;
     t->stored = (struct buf){0};
-    if (!admin_scope_find(c, "domain", SCOPE_DOMAIN, &t->scope))
-        return false;
-    struct store_view *v = admin_view(c);
+    struct store_view *v = admin_scope_find(c, "domain", SCOPE_DOMAIN, &t->scope);
     if (!v)
         return false;
     char *primary = mem_strndup(store_domain_primary(v, t->scope.owner.name));

@@ -43,19 +43,16 @@ const char *branding_logo_read(const json_t *given, struct buf *out)
 static void branding_show(struct admin_call *c, json_t *data)
 {
     struct admin_scope scope;
-    struct err_detail e;
     struct slice company;
     struct slice logo;
-    struct store_view *v = admin_view_if_possible(c);
+    struct store_view *v = admin_scope_if_possible(c, "name", SCOPE_DOMAIN, &scope);
     if (!v)
         return;
-    if (admin_scope_parse(v, arg(c, "name"), SCOPE_DOMAIN, &scope, &e) == 0) {
-        struct attribute_owner domain = owner_domain(store_domain_primary(v, scope.owner.name));
-        store_attribute_get(v, domain, SLICE_LITERAL(BRANDING_COMPANY), &company);
-        store_attribute_get(v, domain, SLICE_LITERAL(BRANDING_LOGO), &logo);
-        json_object_update_new(data, json_pack("{s:s, s:o, s:b}", "name", scope.name, "company",
-                                               company.n ? admin_text(company) : json_null(), "has_logo", logo.n > 0));
-    }
+    struct attribute_owner domain = owner_domain(store_domain_primary(v, scope.owner.name));
+    store_attribute_get(v, domain, SLICE_LITERAL(BRANDING_COMPANY), &company);
+    store_attribute_get(v, domain, SLICE_LITERAL(BRANDING_LOGO), &logo);
+    json_object_update_new(data, json_pack("{s:s, s:o, s:b}", "name", scope.name, "company",
+                                           company.n ? admin_text(company) : json_null(), "has_logo", logo.n > 0));
 }
 
 /* False: the call has failed. */

@@ -55,11 +55,8 @@ bool admin_new_user_quota(struct admin_call *c, uint64_t *quota_r)
 static void limits_show(struct admin_call *c, json_t *data)
 {
     struct admin_scope scope;
-    struct err_detail e;
-    struct store_view *v = admin_view_if_possible(c);
-    if (!v)
-        return;
-    if (admin_scope_parse(v, arg(c, "name"), SCOPE_DOMAIN, &scope, &e) == 0)
+    struct store_view *v = admin_scope_if_possible(c, "name", SCOPE_DOMAIN, &scope);
+    if (v)
         admin_domain_limits_add(v, scope.owner.name, data);
 }
 
@@ -175,9 +172,7 @@ static void domain_postmaster(struct admin_call *c)
     struct slice targets;
     char alias[POSTMASTER_MAX];
     char *to = strcmp(arg(c, "address"), "default") == 0 ? NULL : arg(c, "address");
-    struct store_view *v = text_check_argument(c, "address") && admin_scope_find(c, "name", SCOPE_DOMAIN, &scope)
-                               ? admin_list_view(c)
-                               : NULL;
+    struct store_view *v = text_check_argument(c, "address") ? admin_scope_find(c, "name", SCOPE_DOMAIN, &scope) : NULL;
     if (!v)
         return;
     bool exists = store_alias_find(v, postmaster_address(scope.owner.name, alias), &targets) == 0;

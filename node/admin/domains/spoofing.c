@@ -97,20 +97,17 @@ static const struct policy *policy_of(const struct admin_call *c)
 static void state_show(struct admin_call *c, json_t *data)
 {
     struct admin_scope scope;
-    struct err_detail ignored;
     struct slice action;
     struct slice exceptions;
-    struct store_view *v = admin_view_if_possible(c);
+    struct store_view *v = admin_scope_if_possible(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope);
     if (!v)
         return;
-    if (admin_scope_parse(v, arg(c, "scope"), SCOPE_CLUSTER | SCOPE_DOMAIN, &scope, &ignored) == 0) {
-        (void)store_attribute_get(v, scope.owner, slice_str(policy_of(c)->action_attribute), &action);
-        (void)store_attribute_get(v, scope.owner, slice_str(policy_of(c)->except_attribute), &exceptions);
-        json_object_update_new(data, json_pack("{s:s, s:o, s:s, s:o}", "scope", scope.name, "action",
-                                               admin_text(action.n > 0 ? action : SLICE_LITERAL("default")),
-                                               "effective", policy_of(c)->effective(v, scope.owner.name), "except",
-                                               admin_words(exceptions)));
-    }
+    (void)store_attribute_get(v, scope.owner, slice_str(policy_of(c)->action_attribute), &action);
+    (void)store_attribute_get(v, scope.owner, slice_str(policy_of(c)->except_attribute), &exceptions);
+    json_object_update_new(data,
+                           json_pack("{s:s, s:o, s:s, s:o}", "scope", scope.name, "action",
+                                     admin_text(action.n > 0 ? action : SLICE_LITERAL("default")), "effective",
+                                     policy_of(c)->effective(v, scope.owner.name), "except", admin_words(exceptions)));
 }
 
 /* Adds the argument to the command, if it is given. False: the call has failed. */

@@ -222,19 +222,16 @@ static void policy_show(struct admin_call *c, json_t *data)
 {
     struct store_account a;
     struct admin_scope scope;
-    struct err_detail e;
-    struct store_view *v = admin_view_if_possible(c);
+    struct store_view *v = admin_scope_if_possible(c, "scope", SCOPE_ANY, &scope);
     if (!v)
         return;
-    if (admin_scope_parse(v, arg(c, "scope"), SCOPE_ANY, &scope, &e) == 0) {
-        struct app_password_policy policy = app_password_policy_of_cluster(v);
-        if (scope.owner.kind == OWNER_DOMAIN)
-            policy = app_password_policy_of_domain(v, scope.owner.name);
-        else if (scope.owner.kind == OWNER_ACCOUNT && store_account_get(v, scope.owner.account, &a) == 0)
-            policy = app_password_policy_of_user(v, &a);
-        json_object_update_new(data, json_pack("{s:s, s:s, s:s}", "scope", scope.name, "policy",
-                                               policy.required ? "required" : "optional", "set_by", policy.set_by));
-    }
+    struct app_password_policy policy = app_password_policy_of_cluster(v);
+    if (scope.owner.kind == OWNER_DOMAIN)
+        policy = app_password_policy_of_domain(v, scope.owner.name);
+    else if (scope.owner.kind == OWNER_ACCOUNT && store_account_get(v, scope.owner.account, &a) == 0)
+        policy = app_password_policy_of_user(v, &a);
+    json_object_update_new(data, json_pack("{s:s, s:s, s:s}", "scope", scope.name, "policy",
+                                           policy.required ? "required" : "optional", "set_by", policy.set_by));
 }
 
 static void user_app_password_policy(struct admin_call *c)

@@ -96,12 +96,11 @@ static const char *owner_argument(struct admin_call *c)
 static void limits_show(struct admin_call *c, json_t *data)
 {
     struct admin_scope scope;
-    struct err_detail e;
     struct store_account author;
     json_t *rows = json_array();
     json_object_set_new(data, "protocols", rows);
-    struct store_view *v = admin_view_if_possible(c);
-    if (!v || admin_scope_parse(v, arg(c, owner_argument(c)), SCOPE_USER | SCOPE_DOMAIN, &scope, &e) != 0)
+    struct store_view *v = admin_scope_if_possible(c, owner_argument(c), SCOPE_USER | SCOPE_DOMAIN, &scope);
+    if (!v)
         return;
     const struct network_limits limits = network_limits_of_owner(v, scope.owner);
     const struct slice own = is_for_domain(c) ? limits.domain : limits.user;
@@ -185,8 +184,8 @@ static void limits_replace(struct admin_call *c, struct store_view *v, struct at
 static void networks(struct admin_call *c)
 {
     struct admin_scope scope;
-    struct store_view *v = admin_view(c);
-    if (!v || !admin_scope_find(c, owner_argument(c), is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope))
+    struct store_view *v = admin_scope_find(c, owner_argument(c), is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope);
+    if (!v)
         return;
     if (!admin_request_only_looks(&c->request)) {
         limits_replace(c, v, scope.owner);

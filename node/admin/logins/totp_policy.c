@@ -46,17 +46,13 @@ static json_t *roles_write(unsigned roles)
 static void policy_show(struct admin_call *c, json_t *data)
 {
     struct admin_scope scope;
-    struct err_detail e;
-    struct store_view *v = admin_view_if_possible(c);
+    struct store_view *v = admin_scope_if_possible(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope);
     if (!v)
         return;
-    if (admin_scope_parse(v, arg(c, "scope"), SCOPE_CLUSTER | SCOPE_DOMAIN, &scope, &e) == 0) {
-        unsigned own = second_factor_roles_of(v, scope.owner);
-        json_object_update_new(
-            data,
-            json_pack("{s:s, s:o, s:o}", "scope", scope.name, "roles", roles_write(own), "effective",
-                      roles_write(own | second_factor_roles_of(v, owner_cluster()) | second_factor_roles_always(v))));
-    }
+    unsigned own = second_factor_roles_of(v, scope.owner);
+    json_object_update_new(
+        data, json_pack("{s:s, s:o, s:o}", "scope", scope.name, "roles", roles_write(own), "effective",
+                        roles_write(own | second_factor_roles_of(v, owner_cluster()) | second_factor_roles_always(v))));
 }
 
 static void policy_set(struct admin_call *c, struct attribute_owner owner, unsigned roles)

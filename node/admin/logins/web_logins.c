@@ -13,12 +13,6 @@ struct removal {
     admin_handler *then; /* NULL: the call ends with the result */
 };
 
-/* NULL: the call has failed. */
-static struct store_view *user_open(struct admin_call *c, struct admin_scope *user_r)
-{
-    return admin_scope_find(c, "address", SCOPE_USER, user_r) ? admin_view(c) : NULL;
-}
-
 static void rows_answer(struct admin_call *c, const struct admin_scope *user, json_t *rows)
 {
     admin_ok(c, json_pack("{s:o, s:o}", "address", admin_text(slice_str(user->name)), "logins", rows));
@@ -40,7 +34,7 @@ static void web_login_list(struct admin_call *c)
 {
     struct admin_scope user;
     struct web_logins list;
-    struct store_view *v = user_open(c, &user);
+    struct store_view *v = admin_scope_find(c, "address", SCOPE_USER, &user);
     if (!v)
         return;
     web_logins_get(v, user.owner.account, admin_now_ms(c), &list);
@@ -150,7 +144,7 @@ static void user_logins(struct admin_call *c)
     struct admin_scope user;
     struct activity_login logins[WEB_HISTORY_MAX + ACTIVITY_PROTOCOLS];
     char client[ACTIVITY_ADDRESS_TEXT];
-    struct store_view *v = user_open(c, &user);
+    struct store_view *v = admin_scope_find(c, "address", SCOPE_USER, &user);
     if (!v)
         return;
     unsigned n = recent_read(v, user.owner.account, logins);
