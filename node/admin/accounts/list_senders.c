@@ -6,6 +6,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/list_edit.h"
 #include "node/core/runtime/address.h"
+#include "store/attribute_value.h"
 #include "store/domain_place.h"
 #include "store/removal.h"
 #include "store/subaddress.h"
@@ -165,13 +166,11 @@ static bool option_edit(struct admin_call *c, const struct list_option *option, 
                         struct arena *a, Merlion__AttributesSet *set)
 {
     const json_t *given = json_object_get(c->request.args, option->argument);
-    struct slice before;
     struct slice after;
     struct store_view *v = given ? admin_view(c) : NULL;
     if (!v)
         return !given;
-    (void)store_attribute_get(v, alias, slice_str(option->attribute), &before);
-    before = arena_copy(a, before);
+    struct slice before = arena_copy(a, attribute_value(v, alias, option->attribute));
     struct slice present = option == options ? store_list_senders(v, alias.name) : store_list_send_as(v, alias.name);
     bool is_open = slice_eq(present, SLICE_LITERAL("anyone"));
     json_t *words = slice_eq(present, SLICE_LITERAL(NOBODY)) ? json_array() : admin_texts(present);

@@ -14,6 +14,7 @@
 #include "node/identity/auth/second_factor.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/auth/totp_state.h"
+#include "store/attribute_value.h"
 
 struct subject {
     struct store_view *v;
@@ -31,9 +32,7 @@ static void problem_add(const struct subject *s, const char *code, const char *t
 
 static struct slice attribute_of(const struct subject *s, const char *name)
 {
-    struct slice value;
-    (void)store_attribute_get(s->v, owner_account(s->a->id), slice_str(name), &value);
-    return value;
+    return attribute_value(s->v, owner_account(s->a->id), name);
 }
 
 /* The account is judged a second time as if it were unlocked, so that a lock hides no other reason. */

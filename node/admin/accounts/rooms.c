@@ -15,6 +15,7 @@
 #include "node/groupware/scheduling/leavers.h"
 #include "protocol/admin/display_name.h"
 #include "protocol/admin/result.h"
+#include "store/attribute_value.h"
 #include "store/removed_users.h"
 #include "store/safe_defaults.h"
 #include "store/user_addresses.h"
@@ -61,9 +62,7 @@ json_t *room_field_write(struct slice stored)
 
 static struct slice policy_get(struct store_view *v, uint64_t account)
 {
-    struct slice stored;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(ROOM_ATTRIBUTE), &stored);
-    return stored;
+    return attribute_value(v, owner_account(account), ROOM_ATTRIBUTE);
 }
 
 /* ---- changes. A function that returns false has failed the call ---- */
@@ -224,10 +223,9 @@ ADMIN_COROUTINE(room_remove)
 static bool row_add(void *arg, struct slice address, uint64_t account)
 {
     struct rows *rows = arg;
-    struct slice name;
     if (!access_covers(rows->principal, address) || !room_get(rows->view, account, NULL))
         return true;
-    (void)store_attribute_get(rows->view, owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
+    struct slice name = attribute_value(rows->view, owner_account(account), DISPLAY_NAME_ATTRIBUTE);
     json_t *row = json_pack("{s:o, s:o}", "address", admin_text(address), "name", admin_text(name));
     json_object_update_new(row, room_field_write(policy_get(rows->view, account)));
     return admin_row_add(rows, row, "address", address.n + name.n);

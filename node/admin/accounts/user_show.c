@@ -20,9 +20,8 @@
 
 json_t *user_row(struct store_view *v, const struct store_account *a)
 {
-    struct slice name;
     uint64_t last_login = user_last_login(v, a->id);
-    (void)store_attribute_get(v, owner_account(a->id), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
+    struct slice name = attribute_value(v, owner_account(a->id), DISPLAY_NAME_ATTRIBUTE);
     return json_pack("{s:o, s:o, s:o, s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "address", admin_text(a->address), "id",
                      number(a->id), "name", admin_text(name), "kind", account_kind_name(account_kind_get(v, a->id)),
                      "state", admin_state_names[a->state], "messages", number(a->messages), "used",

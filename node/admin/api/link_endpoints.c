@@ -5,6 +5,7 @@
 #include "node/identity/directory/oidc/config.h"
 #include "node/admin/api/link_redeem.h"
 #include "node/core/runtime/address.h"
+#include "store/attribute_value.h"
 #include "store/attributes.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
@@ -27,10 +28,7 @@ static struct slice domain_of(const struct api_request *r, struct store_view *v,
 /* Empty if there is no such domain or attribute. */
 static struct slice attribute_of(struct store_view *v, struct slice domain, const char *name)
 {
-    struct slice value = {0};
-    if (domain.n)
-        store_attribute_get(v, owner_domain(store_domain_primary(v, domain)), slice_str(name), &value);
-    return value;
+    return domain.n ? attribute_value(v, owner_domain(store_domain_primary(v, domain)), name) : (struct slice){0};
 }
 
 /* NULL: the request has ended. */

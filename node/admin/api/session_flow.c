@@ -11,6 +11,7 @@
 #include "node/admin/api/session.h"
 #include "node/pairing/routes.h"
 #include "protocol/admin/display_name.h"
+#include "store/attribute_value.h"
 
 struct session_flow *session_flow_new(struct api_coroutine *co, const char *command)
 {
@@ -303,12 +304,11 @@ static json_t *login_describe(const struct api_request *r, struct store_view *v,
 {
     struct store_account a;
     struct principal p;
-    struct slice name;
     char id[WEB_LOGIN_ID_TEXT_SIZE];
     char csrf[2 * WEB_CSRF_SIZE + 1];
     if (store_account_get(v, account, &a) != 0 || session_principal(r, v, account, login, &p) != 0)
         return NULL;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), &name);
+    struct slice name = attribute_value(v, owner_account(account), DISPLAY_NAME_ATTRIBUTE);
     web_login_id_format(login->id, id);
     hex_encode(slice_make(login->csrf, sizeof login->csrf), csrf);
     json_t *data = json_pack("{s:s, s:o, s:o, s:s, s:b, s:s, s:s}", "id", id, "address", admin_text(a.address), "name",

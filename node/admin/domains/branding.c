@@ -4,6 +4,7 @@
 #include "base/base64.h"
 #include "node/admin/common/attributes.h"
 #include "protocol/admin/display_name.h"
+#include "store/attribute_value.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
 
@@ -43,14 +44,12 @@ const char *branding_logo_read(const json_t *given, struct buf *out)
 static void branding_show(struct admin_call *c, json_t *data)
 {
     struct admin_scope scope;
-    struct slice company;
-    struct slice logo;
     struct store_view *v = admin_scope_if_possible(c, "name", SCOPE_DOMAIN, &scope);
     if (!v)
         return;
     struct attribute_owner domain = owner_domain(store_domain_primary(v, scope.owner.name));
-    store_attribute_get(v, domain, SLICE_LITERAL(BRANDING_COMPANY), &company);
-    store_attribute_get(v, domain, SLICE_LITERAL(BRANDING_LOGO), &logo);
+    struct slice company = attribute_value(v, domain, BRANDING_COMPANY);
+    struct slice logo = attribute_value(v, domain, BRANDING_LOGO);
     json_object_update_new(data, json_pack("{s:s, s:o, s:b}", "name", scope.name, "company",
                                            company.n ? admin_text(company) : json_null(), "has_logo", logo.n > 0));
 }

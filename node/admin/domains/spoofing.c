@@ -4,6 +4,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/list_edit.h"
 #include "node/transport/senders/entry.h"
+#include "store/attribute_value.h"
 #include "store/command.pb-c.h"
 
 /* ---- JSON forms ---- */
@@ -97,13 +98,11 @@ static const struct policy *policy_of(const struct admin_call *c)
 static void state_show(struct admin_call *c, json_t *data)
 {
     struct admin_scope scope;
-    struct slice action;
-    struct slice exceptions;
     struct store_view *v = admin_scope_if_possible(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope);
     if (!v)
         return;
-    (void)store_attribute_get(v, scope.owner, slice_str(policy_of(c)->action_attribute), &action);
-    (void)store_attribute_get(v, scope.owner, slice_str(policy_of(c)->except_attribute), &exceptions);
+    struct slice action = attribute_value(v, scope.owner, policy_of(c)->action_attribute);
+    struct slice exceptions = attribute_value(v, scope.owner, policy_of(c)->except_attribute);
     json_object_update_new(data,
                            json_pack("{s:s, s:o, s:s, s:o}", "scope", scope.name, "action",
                                      admin_text(action.n > 0 ? action : SLICE_LITERAL("default")), "effective",

@@ -4,6 +4,7 @@
 #include "node/admin/common/mail.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/web_login_write.h"
+#include "store/attribute_value.h"
 
 #include <stdlib.h>
 
@@ -126,8 +127,7 @@ static unsigned recent_read(struct store_view *v, uint64_t account,
                             struct activity_login logins_r[WEB_HISTORY_MAX + ACTIVITY_PROTOCOLS])
 {
     struct activity activity;
-    struct slice history;
-    (void)store_attribute_get(v, owner_account(account), SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), &history);
+    struct slice history = attribute_value(v, owner_account(account), WEB_HISTORY_ATTRIBUTE);
     unsigned n = web_history_decode(history, logins_r);
     for (unsigned i = 0; i < n; i++)
         logins_r[i].protocol = PROTOCOL_WEB;
