@@ -150,12 +150,8 @@ static bool has_returned_targets(struct admin_call *c, const char **targets, siz
     bool has_all =
         store_alias_find(v, lower, &present) == 0 &&
         store_attribute_get(v, owner_alias(lower), SLICE_LITERAL(DORMANT_STAMP_ATTRIBUTE "alias"), &stamp) == 0;
-    for (size_t i = 0; has_all && i < n; i++) {
-        struct slice rest = present;
-        while (rest.n && !slice_ieq(slice_first(rest, slice_find(rest, 0)), slice_str(targets[i])))
-            rest = slice_from(rest, slice_find(rest, 0) + 1);
-        has_all = rest.n > 0;
-    }
+    for (size_t i = 0; has_all && i < n; i++)
+        has_all = admin_targets_have(present, slice_str(targets[i]));
     return has_all;
 }
 

@@ -137,16 +137,12 @@ static void invite_link_make(struct admin_call *c)
 /* The user gets a valid hash of a password that nobody knows. */
 static void invited_user_add(struct admin_call *c, struct slice name)
 {
-    Merlion__Attribute attribute = MERLION__ATTRIBUTE__INIT;
-    Merlion__Attribute *attributes = &attribute;
     COMMAND(UserAdd, user_add, USER_ADD);
     if (!text_check_argument(c, "address") || !admin_new_user_quota(c, &op.quota_bytes))
         return;
     user_password_randomize(c);
-    attribute.name = (ProtobufCBinaryData){strlen(DISPLAY_NAME_ATTRIBUTE), (uint8_t *)DISPLAY_NAME_ATTRIBUTE};
-    attribute.value = (ProtobufCBinaryData){name.n, (uint8_t *)name.p};
-    op.attributes = &attributes;
-    op.n_attributes = name.n > 0;
+    op.attributes = (Merlion__Attribute *[1]){};
+    user_add_attribute(admin_arena(c), &op, DISPLAY_NAME_ATTRIBUTE, name);
     op.address = arg(c, "address");
     op.password = c->password;
     c->tries++;

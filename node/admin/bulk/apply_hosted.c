@@ -1,5 +1,6 @@
 #include "node/admin/bulk/apply_hosted.h"
 
+#include "base/domain_part.h"
 #include "protocol/admin/size.h"
 #include "store/domain_limits.h"
 
@@ -71,11 +72,6 @@ const char *hosted_suspended_read(const json_t *given, struct buf *out)
 
 /* ---- planning ---- */
 
-static struct slice domain_of(const char *address)
-{
-    return slice_str(strrchr(address, '@') + 1);
-}
-
 /* A limit once the file is applied. An invalid value, which its own line reports, counts as none. */
 static uint64_t limit_planned(const struct apply *a, struct store_view *v, struct slice domain, const char *field,
                               const char *attribute)
@@ -93,7 +89,7 @@ static uint64_t limit_planned(const struct apply *a, struct store_view *v, struc
 
 uint64_t apply_default_quota(const struct apply *a, struct store_view *v, const char *address)
 {
-    return limit_planned(a, v, domain_of(address), "user_quota", DOMAIN_USER_QUOTA);
+    return limit_planned(a, v, domain_part(slice_str(address)), "user_quota", DOMAIN_USER_QUOTA);
 }
 
 static uint64_t users_stored(struct store_view *v, struct slice domain)
@@ -109,7 +105,7 @@ void apply_user_limits_check(struct apply *a, struct store_view *v)
     json_t *counts = json_object(); /* users by domain, with the new ones so far; -1: reported */
     for (size_t n = 0; n < added->n; n++) {
         const struct apply_item *user = added->at[n];
-        struct slice domain = domain_of(user->name);
+        struct slice domain = domain_part(slice_str(user->name));
         const char *name = (const char *)domain.p;
         uint64_t max = limit_planned(a, v, domain, "max_users", DOMAIN_MAX_USERS);
         const json_t *known = json_object_get(counts, name);

@@ -475,11 +475,8 @@ static struct apply_item *alias_at(struct planning *p, const char *address)
     for (size_t at = 0; at < targets.n; at++)
         i->target_n += targets.p[at] == 0;
     i->targets = arena_alloc(&p->a->arena, ++i->target_n * sizeof *i->targets);
-    for (unsigned t = 0; t < i->target_n; t++) {
-        size_t n = slice_find(targets, 0);
-        i->targets[t] = arena_str(&p->a->arena, slice_first(targets, n));
-        targets = slice_from(targets, n + 1);
-    }
+    for (unsigned t = 0; t < i->target_n; t++)
+        i->targets[t] = arena_str(&p->a->arena, split_next(&targets, 0));
     apply_item_add(p->a, i);
     return i;
 }

@@ -403,14 +403,6 @@ static bool is_replacement(const struct admin_call *c)
     return strcmp(c->request.verb->name, "node replace") == 0;
 }
 
-static const struct member_status *member_named(struct admin_call *c, const char *name)
-{
-    for (unsigned i = 0; i < c->status.n; i++)
-        if (strcmp(c->status.members[i].name, name) == 0)
-            return &c->status.members[i];
-    return NULL;
-}
-
 enum { REMOVAL_WAIT_MS = 5000, REMOVAL_POLL_MS = 50 };
 
 static void removal_poll(struct admin_call *c);
@@ -431,7 +423,7 @@ static void removal_end(struct admin_call *c, bool is_committed)
 static void removal_polled(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, status.task);
-    const struct member_status *m = member_named(c, arg(c, "name"));
+    const struct member_status *m = stop_member_find(&c->status, arg(c, "name"));
     if (c->status.status == 0 && !m && !c->status.reconfiguring)
         removal_end(c, true);
     else if (c->status.status || (m && m->self) || clock_steady_ms() >= c->deadline_ms)
@@ -544,21 +536,16 @@ static const struct member_status *namesake(struct admin_call *c)
     return NULL;
 }
 
-static bool answers(const struct member_status *m)
-{
-    return m->self || (m->reachable && strcmp(m->state, "no-answer") != 0);
-}
-
 /* A dead voter helps no majority: the rest needs as many of its nodes without it as with it, or fewer. So it goes first, and the
  * new one may have its name and address. */
 static void replace_looked(struct task *t)
 {
     struct admin_call *c = container_of(t, struct admin_call, status.task);
-    const struct member_status *old = member_named(c, arg(c, "old")), *other = namesake(c);
+    const struct member_status *old = stop_member_find(&c->status, arg(c, "old")), *other = namesake(c);
     if (!old)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl node list; if the old node is already removed, use mailctl node add",
                    "no such member: %s", arg(c, "old"));
-    else if (answers(old))
+    else if (problems_member_answers(old))
         admin_fail(c, ERR_CONFLICT,
                    "to replace a running node, add the new one with mailctl node add, then remove the old one with "
                    "mailctl node remove",

@@ -1,5 +1,6 @@
 /* mailctl domain alias add, list and remove. Main loop. */
 #include "node/admin/common/commands.h"
+#include "node/admin/common/mail.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/rename.h"
@@ -97,13 +98,9 @@ static bool domain_visit(void *arg, const struct store_domain *d)
 static void list_now(struct admin_call *c)
 {
     struct slice domain = slice_str(arg(c, "domain"));
-    struct page p = {.v = admin_view(c)};
+    struct page p = {.v = admin_list_view(c)};
     if (!p.v)
         return;
-    if (domain.n && store_domain_place(p.v, domain) != DOMAIN_HERE) {
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", arg(c, "domain"));
-        return;
-    }
     p.rows = json_array();
     p.data = json_pack("{s:o}", "aliases", p.rows);
     struct slice rest = store_domain_aliases(p.v, store_domain_primary(p.v, domain));

@@ -68,25 +68,20 @@ ADMIN_COROUTINE(domain_remove_begin)
     admin_done(c);
 }
 
-struct domain_rows {
-    struct store_view *v;
-    struct rows *rows;
-};
-
 static bool domain_row(void *arg, const struct store_domain *d)
 {
-    struct domain_rows *r = arg;
-    struct slice primary = store_domain_primary(r->v, d->name);
-    struct slice old_server = store_old_server(r->v, d->name);
+    struct rows *r = arg;
+    struct slice primary = store_domain_primary(r->view, d->name);
+    struct slice old_server = store_old_server(r->view, d->name);
     json_t *row = json_pack("{s:o, s:o, s:o, s:o}", "name", admin_text(d->name), "catch_all", admin_text(d->catch_all),
                             "old_server", admin_text(old_server), "alias_of",
                             admin_text(slice_eq(primary, d->name) ? SLICE_LITERAL("") : primary));
-    return admin_row_add(r->rows, row, "name", d->name.n + d->catch_all.n + primary.n + old_server.n);
+    return admin_row_add(r, row, "name", d->name.n + d->catch_all.n + primary.n + old_server.n);
 }
 
 static void domain_fill(struct store_view *v, struct rows *rows)
 {
-    access_domain_each(v, rows->principal, rows->after, domain_row, &(struct domain_rows){v, rows});
+    access_domain_each(v, rows->principal, rows->after, domain_row, rows);
 }
 
 static void domain_list(struct admin_call *c)

@@ -37,13 +37,9 @@ static const char *const state_names[] = {[DOMAIN_ACTIVE] = "active",
 static void details_add(struct store_view *v, struct slice name, json_t *row)
 {
     struct store_domain domain;
-    json_t *aliases = json_array();
-    struct slice rest = store_domain_aliases(v, name);
-    for (struct slice alias = slice_word(&rest); alias.n > 0; alias = slice_word(&rest))
-        json_array_append_new(aliases, admin_text(alias));
     (void)store_domain_find(v, name, &domain);
     json_object_set_new(row, "catch_all", admin_text(domain.catch_all));
-    json_object_set_new(row, "domain_aliases", aliases);
+    json_object_set_new(row, "domain_aliases", admin_words(store_domain_aliases(v, name)));
     json_object_set_new(row, "postmaster", admin_domain_postmaster(v, name));
 }
 

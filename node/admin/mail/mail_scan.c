@@ -3,6 +3,7 @@
 #include "node/admin/mail/mail_scan.h"
 
 #include "base/clock.h"
+#include "base/order.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/mail/expiry_rules.h"
 #include "node/mailbox/search/texts/attached.h"
@@ -184,8 +185,7 @@ static bool mailbox_collect(void *arg, const struct store_mailbox *m)
 
 static int by_id_descending(const void *a, const void *b)
 {
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x < y) - (x > y);
+    return order_u64(b, a);
 }
 
 /* Continues as far as the index lists the mailbox, and reads only the records of candidates. */
@@ -345,11 +345,6 @@ static bool account_collect(void *ids, struct attribute_owner owner, struct slic
     return true;
 }
 
-static int by_id_ascending(const void *a, const void *b)
-{
-    return by_id_descending(b, a);
-}
-
 /* So that the scan of a confined principal does not visit the accounts of other domains. */
 static void accounts_confine(struct mail_scan *s, struct store_view *v)
 {
@@ -360,7 +355,7 @@ static void accounts_confine(struct mail_scan *s, struct store_view *v)
     struct slice found = buf_slice(&ids);
     if (found.p)
         memcpy(s->accounts, found.p, found.n);
-    qsort(s->accounts, s->account_n, sizeof *s->accounts, by_id_ascending);
+    qsort(s->accounts, s->account_n, sizeof *s->accounts, order_u64);
     buf_close(&ids);
 }
 
@@ -387,7 +382,7 @@ static bool destination_enter(struct walk *w, struct slice destination)
     char name[WAITING_DESTINATION_SIZE];
     uint64_t account = waiting_account(destination);
     return slice_eq(destination, waiting_destination(account, false, name)) &&
-           (!s->accounts || bsearch(&account, s->accounts, s->account_n, sizeof account, by_id_ascending)) &&
+           (!s->accounts || bsearch(&account, s->accounts, s->account_n, sizeof account, order_u64)) &&
            account_enter(w, account);
 }
 

@@ -1,6 +1,7 @@
 /* mailctl role. Main loop. */
 #include "node/admin/roles/roles.h"
 
+#include "base/domain_part.h"
 #include "base/json.h"
 #include "node/admin/roles/role_change.h"
 #include "node/admin/common/attributes.h"
@@ -15,11 +16,8 @@ enum { PAGE_ROWS = 200, STALE_REMOVALS_MAX = 100 };
 static bool user_is_within(struct store_view *v, const struct store_account *a, const struct principal *p)
 {
     struct grant home = {.confined = true};
-    size_t at = a->address.n;
-    while (at > 0 && a->address.p[at - 1] != '@')
-        at--;
     if (p->confined)
-        grant_add_domain(&home, v, store_domain_primary(v, slice_from(a->address, at)));
+        grant_add_domain(&home, v, store_domain_primary(v, domain_part_or_all(a->address)));
     return grant_is_within(&home, p);
 }
 

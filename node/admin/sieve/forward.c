@@ -1,6 +1,7 @@
 /* mailctl user forward. The handler runs on the main loop. */
 #include "node/admin/sieve/forward.h"
 
+#include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/list_edit.h"
@@ -96,8 +97,8 @@ void forward_describe(const struct store_forward *forward, struct buf *out)
 
 Merlion__Command *forward_command(struct arena *a, uint64_t account, const struct store_forward *forward)
 {
-    Merlion__Command *command = arena_alloc(a, sizeof *command);
-    Merlion__ForwardSet *op = arena_alloc(a, sizeof *op);
+    Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_FORWARD_SET);
+    Merlion__ForwardSet *op = command->forward_set = arena_alloc(a, sizeof *op);
 
     merlion__forward_set__init(op);
     op->account = account;
@@ -106,9 +107,6 @@ Merlion__Command *forward_command(struct arena *a, uint64_t account, const struc
     op->targets = arena_alloc(a, STORE_FORWARD_TARGETS_MAX * sizeof *op->targets);
     for (struct slice rest = forward->targets; rest.n > 0 && op->n_targets < STORE_FORWARD_TARGETS_MAX;)
         op->targets[op->n_targets++] = (char *)forward_target_next(&rest);
-    merlion__command__init(command);
-    command->op_case = MERLION__COMMAND__OP_FORWARD_SET;
-    command->forward_set = op;
     return command;
 }
 

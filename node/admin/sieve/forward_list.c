@@ -1,5 +1,6 @@
 /* mailctl sieve forwards: the targets of forwards, and of redirect and notify in the scripts that run. Each request
  * scans one page of owners on the compute pool, one owner in each turn. */
+#include "base/domain_part.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/script_owner.h"
@@ -55,11 +56,8 @@ struct row {
 static const char *scope_of(const struct walk *w, struct slice address)
 {
     char domain[ADDRESS_TEXT_MAX];
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
     bool is_local =
-        store_domain_place(w->v, slice_str(address_ascii(slice_from(address, at), domain))) != DOMAIN_OUTSIDE;
+        store_domain_place(w->v, slice_str(address_ascii(domain_part_or_all(address), domain))) != DOMAIN_OUTSIDE;
     return is_local && access_knows(w->v, &w->scan->call->principal, address) ? "local" : "outside";
 }
 

@@ -2,6 +2,7 @@
 #include "node/admin/sieve/vacation.h"
 
 #include "base/json.h"
+#include "node/admin/common/commands.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
 #include "node/admin/sieve/sieve.h"
@@ -129,8 +130,8 @@ void vacation_period_describe(const struct store_vacation *vacation, struct buf 
 
 Merlion__Command *vacation_command(struct arena *a, uint64_t account, const struct store_vacation *vacation)
 {
-    Merlion__Command *command = arena_alloc(a, sizeof *command);
-    Merlion__VacationSet *op = arena_alloc(a, sizeof *op);
+    Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_VACATION_SET);
+    Merlion__VacationSet *op = command->vacation_set = arena_alloc(a, sizeof *op);
 
     merlion__vacation_set__init(op);
     op->account = account;
@@ -140,9 +141,6 @@ Merlion__Command *vacation_command(struct arena *a, uint64_t account, const stru
     op->until_ms = vacation->until_ms;
     op->interval_s = vacation->interval_s;
     op->by_user = vacation->by_user;
-    merlion__command__init(command);
-    command->op_case = MERLION__COMMAND__OP_VACATION_SET;
-    command->vacation_set = op;
     return command;
 }
 

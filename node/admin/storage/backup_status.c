@@ -76,11 +76,6 @@ static json_t *row_of(struct store_view *v, const struct trail_step *step, const
     return row;
 }
 
-static const char *or_empty(const char *text)
-{
-    return text ? text : "";
-}
-
 /* Inserts a record of the cluster among the rows, which are newest first. A record without a folder is of the bucket. */
 static void record_insert(json_t *rows, const json_t *record, const char *kind, const char *bucket)
 {
@@ -89,8 +84,8 @@ static void record_insert(json_t *rows, const json_t *record, const char *kind, 
     size_t at = 0;
     if (!record)
         return;
-    json_t *row = json_pack("{s:s, s:I, s:s, s:s, s:s, s:s?, s:s?}", "node", or_empty(json_get_string(record, "node")),
-                            "time_ms", (json_int_t)time_ms, "kind", kind, "folder", or_empty(folder), "destination",
+    json_t *row = json_pack("{s:s, s:I, s:s, s:s, s:s, s:s?, s:s?}", "node", json_get_text(record, "node"), "time_ms",
+                            (json_int_t)time_ms, "kind", kind, "folder", json_get_text(record, "folder"), "destination",
                             folder ? folder : bucket, "error", json_get_string(record, "error"), "point",
                             json_get_string(record, "point"));
     for (size_t i = 0; i < COUNT_N; i++) {
