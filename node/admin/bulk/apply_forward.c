@@ -110,15 +110,10 @@ static void forward_plan(struct apply *a, struct store_view *v, const struct app
         change_add(a, (struct apply_change){.subject = address, .line = line->number}, wanted, exists);
 }
 
-struct walk {
-    struct apply *a;
-    struct store_view *v;
-};
-
 static bool owner_prune(void *arg, const struct store_sieve *s)
 {
     static const struct store_forward none = {0};
-    const struct walk *w = arg;
+    const struct apply_walk *w = arg;
     struct slice address = s->forward ? script_owner_name(w->v, &s->owner) : SLICE_LITERAL("");
 
     if (address.n > 0 && !apply_is_declared(w->a, WHAT, address) && apply_user_stays(w->a, w->v, address))
@@ -129,12 +124,12 @@ static bool owner_prune(void *arg, const struct store_sieve *s)
 
 static void forwards_prune(struct apply *a, struct store_view *v)
 {
-    store_sieve_each(v, NULL, owner_prune, &(struct walk){a, v});
+    store_sieve_each(v, NULL, owner_prune, &(struct apply_walk){a, v});
 }
 
 static bool owner_write(void *arg, const struct store_sieve *s)
 {
-    const struct walk *w = arg;
+    const struct apply_walk *w = arg;
     struct store_forward forward;
 
     if (s->forward && store_forward_get(w->v, s->forward, &forward) == 0)
@@ -147,7 +142,7 @@ static bool owner_write(void *arg, const struct store_sieve *s)
 
 static void forwards_write(struct apply *a, struct store_view *v)
 {
-    store_sieve_each(v, NULL, owner_write, &(struct walk){a, v});
+    store_sieve_each(v, NULL, owner_write, &(struct apply_walk){a, v});
 }
 
 static const struct apply_field fields[] = {

@@ -215,15 +215,10 @@ static void script_plan(struct apply *a, struct store_view *v, const struct appl
 
 /* ---- all scripts ---- */
 
-struct walk {
-    struct apply *a;
-    struct store_view *v;
-};
-
 /* Users' scripts are theirs, like their mail, so they are never pruned. Accounts come last. */
 static bool owner_prune(void *arg, const struct store_sieve *s)
 {
-    const struct walk *w = arg;
+    const struct apply_walk *w = arg;
     struct store_script script;
     char what[WHAT_MAX];
 
@@ -246,12 +241,12 @@ static bool owner_prune(void *arg, const struct store_sieve *s)
 
 static void scripts_prune(struct apply *a, struct store_view *v)
 {
-    store_sieve_each(v, NULL, owner_prune, &(struct walk){a, v});
+    store_sieve_each(v, NULL, owner_prune, &(struct apply_walk){a, v});
 }
 
 static bool owner_write(void *arg, const struct store_sieve *s)
 {
-    const struct walk *w = arg;
+    const struct apply_walk *w = arg;
     struct slice owner = script_owner_name(w->v, &s->owner), text;
     struct store_script script;
 
@@ -273,7 +268,7 @@ static bool owner_write(void *arg, const struct store_sieve *s)
 
 static void scripts_write(struct apply *a, struct store_view *v)
 {
-    store_sieve_each(v, NULL, owner_write, &(struct walk){a, v});
+    store_sieve_each(v, NULL, owner_write, &(struct apply_walk){a, v});
 }
 
 static const struct apply_field fields[] = {{"owner", JSON_STRING, true},

@@ -75,4 +75,10 @@ void apply_types_plan(struct apply *a, struct store_view *v);
 void apply_types_prune(struct apply *a, struct store_view *v);
 void apply_types_write(struct apply *a, struct store_view *v);
 
+/* The argument of a walk over the store, for prune and write. */
+struct apply_walk {
+    struct apply *a;
+    struct store_view *v;
+};
+
 #endif

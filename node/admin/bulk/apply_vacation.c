@@ -70,14 +70,9 @@ static void vacation_plan(struct apply *a, struct store_view *v, const struct ap
     buf_close(&period);
 }
 
-struct walk {
-    struct apply *a;
-    struct store_view *v;
-};
-
 static bool owner_write(void *arg, const struct store_sieve *s)
 {
-    const struct walk *w = arg;
+    const struct apply_walk *w = arg;
     struct store_vacation vacation;
 
     if (s->vacation && store_vacation_get(w->v, s->vacation, &vacation) == 0) {
@@ -92,7 +87,7 @@ static bool owner_write(void *arg, const struct store_sieve *s)
 
 static void vacations_write(struct apply *a, struct store_view *v)
 {
-    store_sieve_each(v, NULL, owner_write, &(struct walk){a, v});
+    store_sieve_each(v, NULL, owner_write, &(struct apply_walk){a, v});
 }
 
 static const struct apply_field fields[] = {{"text", JSON_STRING, true},

@@ -19,15 +19,6 @@
 #include "protocol/admin/display_name.h"
 #include "store/domain_limits.h"
 
-static const char *display_name_read(const json_t *given, struct buf *out)
-{
-    struct slice name;
-    if (!json_is_string(given) || !display_name_parse(slice_str(json_string_value(given)), &name))
-        return DISPLAY_NAME_RULE;
-    buf_append_slice(out, name);
-    return NULL;
-}
-
 static const char *protocol_read(const char *given, struct buf *out)
 {
     for (const struct login_protocol *const *p = protocol_switches; *p; p++)
@@ -101,7 +92,7 @@ static bool provider_returns(struct slice present, struct slice)
 }
 
 const struct attribute_field attribute_fields[] = {
-    {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_read},
+    {"name", SCOPE_USER, DISPLAY_NAME_ATTRIBUTE, .value_read = display_name_field_read},
     {"shared_mailbox", SCOPE_USER, SHARED_MAILBOX_ATTRIBUTE, .value_read = shared_mailbox_field_read,
      .value_write = shared_mailbox_field_write, .notify = true},
     {"room", SCOPE_USER, ROOM_ATTRIBUTE, .value_read = room_field_read, .value_write = room_field_write},
@@ -144,7 +135,7 @@ const struct attribute_field attribute_fields[] = {
     {"impostors", SCOPE_CLUSTER | SCOPE_DOMAIN, IMPOSTORS_ATTRIBUTE, .value_read = impostors_field_read},
     {"impostors_except", SCOPE_CLUSTER | SCOPE_DOMAIN, IMPOSTORS_EXCEPT_ATTRIBUTE,
      .value_read = impostors_except_field_read, .value_write = admin_words},
-    {"company", SCOPE_DOMAIN, BRANDING_COMPANY, .value_read = branding_company_read},
+    {"company", SCOPE_DOMAIN, BRANDING_COMPANY, .value_read = display_name_field_read},
     {"logo", SCOPE_DOMAIN, BRANDING_LOGO, .value_read = branding_logo_read, .value_write = admin_base64},
     {0},
 };

@@ -1,6 +1,7 @@
 #include "node/admin/common/account_fields.h"
 
 #include "base/split.h"
+#include "protocol/admin/display_name.h"
 #include "store/store.h"
 
 const char *const admin_state_names[] = {"active", "locked", "no-login", "no-sending"};
@@ -18,4 +19,13 @@ bool admin_targets_have(struct slice list, struct slice address)
             return true;
     }
     return false;
+}
+
+const char *display_name_field_read(const json_t *given, struct buf *out)
+{
+    struct slice name;
+    if (!json_is_string(given) || !display_name_parse(slice_str(json_string_value(given)), &name))
+        return DISPLAY_NAME_RULE;
+    buf_append_slice(out, name);
+    return NULL;
 }

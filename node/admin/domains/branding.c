@@ -2,8 +2,8 @@
 #include "node/admin/domains/branding.h"
 
 #include "base/base64.h"
+#include "node/admin/common/account_fields.h"
 #include "node/admin/common/attributes.h"
-#include "protocol/admin/display_name.h"
 #include "store/attribute_value.h"
 #include "store/command.pb-c.h"
 #include "store/domains.h"
@@ -18,15 +18,6 @@ const char *branding_logo_type(struct slice image)
     if (starts_with(image, SLICE_LITERAL("\x89PNG\r\n\x1a\n\0\0\0\rIHDR")))
         return "image/png";
     return starts_with(image, SLICE_LITERAL("\xff\xd8\xff")) ? "image/jpeg" : NULL;
-}
-
-const char *branding_company_read(const json_t *given, struct buf *out)
-{
-    struct slice name;
-    if (!json_is_string(given) || !display_name_parse(slice_str(json_string_value(given)), &name))
-        return DISPLAY_NAME_RULE;
-    buf_append_slice(out, name);
-    return NULL;
 }
 
 const char *branding_logo_read(const json_t *given, struct buf *out)
@@ -61,7 +52,7 @@ static bool changes_add(struct admin_call *c, struct attribute_owner domain, str
     static const struct {
         const char *argument, *file_option, *attribute;
         const char *(*read)(const json_t *given, struct buf *out);
-    } fields[] = {{"company", "", BRANDING_COMPANY, branding_company_read},
+    } fields[] = {{"company", "", BRANDING_COMPANY, display_name_field_read},
                   {"logo", "logo_file", BRANDING_LOGO, branding_logo_read}};
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
         struct buf value = {0};

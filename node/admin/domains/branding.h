@@ -13,7 +13,6 @@
 const char *branding_logo_type(struct slice image);
 
 /* attribute_field.value_read. In JSON, the logo is in base64. */
-const char *branding_company_read(const json_t *given, struct buf *out);
 const char *branding_logo_read(const json_t *given, struct buf *out);
 
 #endif

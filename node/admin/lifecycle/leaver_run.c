@@ -20,16 +20,11 @@ enum {
     STEPS_MAX = 5000,          /* more than a record can hold lists */
 };
 
-static int64_t now_ms(const struct lifecycle *l)
-{
-    return replication_trusted_ms(l->call->host->services->replication);
-}
-
 /* ---- the lease ---- */
 
 int64_t leaver_lease_left_ms(const struct lifecycle *l)
 {
-    return json_get_int(l->record, "lease_ms") - now_ms(l);
+    return json_get_int(l->record, "lease_ms") - lifecycle_now_ms(l);
 }
 
 bool leaver_read(struct lifecycle *l)
@@ -60,7 +55,7 @@ static bool lease_take(struct lifecycle *l, Merlion__Command *command)
     uint32_t random;
     random_bytes(&random, sizeof random);
     json_object_update_new(l->record, json_pack("{s:I, s:I}", "lease", (json_int_t)random + 1, "lease_ms",
-                                                (json_int_t)now_ms(l) + LEASE_MS));
+                                                (json_int_t)lifecycle_now_ms(l) + LEASE_MS));
     return admin_commit_step(l->call, lifecycle_record_write(l, command), NULL) && holder_read(l);
 }
 
@@ -114,7 +109,7 @@ static void finish(struct lifecycle *l)
 static void postpone(struct lifecycle *l, const char *why)
 {
     lease_drop(l);
-    json_object_set_new(l->record, "retry_ms", json_integer(now_ms(l) + RETRY_MS));
+    json_object_set_new(l->record, "retry_ms", json_integer(lifecycle_now_ms(l) + RETRY_MS));
     if (admin_commit_step(l->call, lifecycle_record_write(l, lifecycle_attributes(l)), NULL))
         admin_fail(l->call, ERR_CONFLICT, "the leader tries again every minute; " SHOW_HINT,
                    "the user has no access, but a step is refused: %s", why);
@@ -230,7 +225,7 @@ static void forward_end(json_t *record)
 void leaver_duty_run(struct lifecycle *l)
 {
     const char *what = leaver_state_is(l->record, LEAVER_RETURNING) ? "(undo continued)" : "(continued)";
-    enum leaver_duty duty = leaver_duty(l->view, &l->account, l->record, now_ms(l));
+    enum leaver_duty duty = leaver_duty(l->view, &l->account, l->record, lifecycle_now_ms(l));
     if (duty == LEAVER_NOTHING) {
         admin_ok(l->call, NULL);
     } else if (duty == LEAVER_DELETE) {

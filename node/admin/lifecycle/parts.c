@@ -75,6 +75,11 @@ const Merlion__Command *lifecycle_next(struct lifecycle *l, enum lifecycle_event
 
 /* ---- for hooks ---- */
 
+int64_t lifecycle_now_ms(const struct lifecycle *l)
+{
+    return replication_trusted_ms(l->call->host->services->replication);
+}
+
 json_t *lifecycle_todo(const struct lifecycle *l, const char *key)
 {
     return json_object_get(json_object_get(l->record, "todo"), key);

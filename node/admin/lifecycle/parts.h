@@ -46,6 +46,7 @@ struct lifecycle {
 /* Reads the account in the argument "address", and later the same account at whatever address. False: the call has failed. */
 bool lifecycle_read(struct lifecycle *l);
 void lifecycle_close(struct lifecycle *l);
+int64_t lifecycle_now_ms(const struct lifecycle *l); /* replication_trusted_ms */
 /* NULL: all parts are done. They take turns, so that a large one delays no other. */
 const Merlion__Command *lifecycle_next(struct lifecycle *l, enum lifecycle_event event);
 

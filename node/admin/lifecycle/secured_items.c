@@ -28,11 +28,6 @@ static json_t *item_parse(struct slice value)
     return json_loadb((const char *)value.p, value.n, JSON_ALLOW_NUL, NULL);
 }
 
-static int64_t now_ms(const struct lifecycle *l)
-{
-    return replication_trusted_ms(l->call->host->services->replication);
-}
-
 /* ---- user secure ---- */
 
 /* False: the kind has no room for it. */
@@ -46,7 +41,7 @@ static bool stored_see(void *arg, struct slice name, struct slice value)
 {
     struct lifecycle *l = arg;
     json_t *item = item_parse(value);
-    if (now_ms(l) - json_get_int(item, "time_ms") > (int64_t)KEPT_DAYS * 24 * 3600 * 1000) {
+    if (lifecycle_now_ms(l) - json_get_int(item, "time_ms") > (int64_t)KEPT_DAYS * 24 * 3600 * 1000) {
         json_object_set_new(l->unsaved_items, arena_str(&l->arena, name), json_string(""));
     } else {
         json_object_set_new(l->known_items, arena_str(&l->arena, name), json_true());
@@ -74,7 +69,7 @@ static void item_add(struct lifecycle *l, json_t *item)
     free(text);
     if (json_object_get(l->known_items, name))
         return;
-    json_object_set_new(item, "time_ms", json_integer(now_ms(l)));
+    json_object_set_new(item, "time_ms", json_integer(lifecycle_now_ms(l)));
     text = json_dumps(item, JSON_COMPACT);
     if (text && strlen(text) <= ATTRIBUTE_VALUE_MAX && room_take(l, json_get_text(item, "kind"), strlen(text))) {
         json_object_set_new(l->known_items, name, json_true());

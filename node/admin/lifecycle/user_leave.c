@@ -221,9 +221,8 @@ static json_t *record_new(struct lifecycle *l, json_t *lists, Merlion__Command *
     lifecycle_profile_remember(l, was, command);
     lifecycle_scripts_remember(l, was, command);
     lifecycle_replace(l, command, SECURED_ATTRIBUTE, lifecycle_attribute(l, SECURED_ATTRIBUTE));
-    return json_pack("{s:I, s:O, s:[], s:o, s:{s:b, s:b, s:{}, s:{}}}", "since_ms",
-                     (json_int_t)replication_trusted_ms(l->call->host->services->replication), "lists", lists, "handed",
-                     "was", was, "todo", "script", true, "lists", true, "forward", "reply");
+    return json_pack("{s:I, s:O, s:[], s:o, s:{s:b, s:b, s:{}, s:{}}}", "since_ms", (json_int_t)lifecycle_now_ms(l),
+                     "lists", lists, "handed", "was", was, "todo", "script", true, "lists", true, "forward", "reply");
 }
 
 /* A repeated order changes only what it names, and keeps what an interrupted one has left to do. */

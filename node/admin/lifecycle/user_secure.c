@@ -179,8 +179,7 @@ static bool credentials_revoke(struct admin_call *c, struct lifecycle *l)
         Merlion__Command *command = lifecycle_attributes(l);
         user_credentials_revoke(c, l->view, l->account.id, &l->arena, command->attributes_set);
         if (leaver_state_is(l->record, LEAVER_LEFT) && !lifecycle_may_be_secured(l)) {
-            json_object_set_new(l->record, "revoked_ms",
-                                json_integer(replication_trusted_ms(c->host->services->replication)));
+            json_object_set_new(l->record, "revoked_ms", json_integer(lifecycle_now_ms(l)));
             lifecycle_record_write(l, command);
         }
         if (!admin_commit(c, command, "address", REPEAT_HINT) || !step_end(c, l))
@@ -240,7 +239,7 @@ static bool mark_set(struct admin_call *c, struct lifecycle *l)
 {
     char now[24];
     struct store_script script;
-    int64_t ms = replication_trusted_ms(c->host->services->replication);
+    int64_t ms = lifecycle_now_ms(l);
     for (struct slice rest = lifecycle_sieve(l).scripts; store_script_next(&rest, &script);)
         ms = script.modified_ms > ms ? script.modified_ms : ms; /* dated by another clock */
     snprintf(now, sizeof now, "%lld", (long long)ms);

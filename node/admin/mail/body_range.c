@@ -32,6 +32,21 @@ int body_range_read(struct body_range *r, struct services *s, const struct body_
     return rc == 0 && bytes_r->n == 0 ? ERR_NOTFOUND : rc;
 }
 
+int body_range_fill(struct body_range *r, struct services *s, const struct body_hash *hash, uint64_t from, size_t count,
+                    struct buf *out)
+{
+    int rc = 0;
+    while (rc == 0 && buf_len(out) < count) {
+        struct bytes *owner;
+        struct slice bytes;
+        rc = body_range_read(r, s, hash, from + buf_len(out), count - buf_len(out), &owner, &bytes);
+        if (rc == 0)
+            buf_append_slice(out, bytes);
+        bytes_unref(&owner);
+    }
+    return rc;
+}
+
 static void fetched(struct task *t)
 {
     struct body_range *r = container_of(t, struct body_range, get.task);

@@ -22,6 +22,9 @@ struct body_range {
  * reachable node has it. Other errors are temporary. */
 int body_range_read(struct body_range *r, struct services *s, const struct body_hash *hash, uint64_t from, size_t count,
                     struct bytes **owner_r, struct slice *bytes_r);
+/* Reads until `out` has `count` bytes. It holds the first of them already when the call is repeated. */
+[[nodiscard]] int body_range_fill(struct body_range *r, struct services *s, const struct body_hash *hash, uint64_t from,
+                                  size_t count, struct buf *out);
 /* On the job's home loop. Fetches what the last read wanted, if anything, and submits the job to the low-priority pool. If the node
  * stops meanwhile, the job comes home without having run. */
 void body_range_submit(struct body_range *r, struct services *s, struct compute_job *job);

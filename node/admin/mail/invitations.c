@@ -13,20 +13,10 @@ bool invitation_is(struct slice summary)
 
 static int part_read(struct invitations *v, const struct body_hash *hash, const struct mime_record *part)
 {
-    int rc = 0;
     if (!body_hash_eq(&v->hash, hash))
         buf_clear(&v->part);
     v->hash = *hash;
-    while (rc == 0 && buf_len(&v->part) < part->body_n) {
-        struct bytes *owner = NULL;
-        struct slice bytes;
-        size_t n = buf_len(&v->part);
-        rc = body_range_read(&v->range, v->services, hash, part->body_at + n, part->body_n - n, &owner, &bytes);
-        if (rc == 0)
-            buf_append_slice(&v->part, bytes);
-        bytes_unref(&owner);
-    }
-    return rc;
+    return body_range_fill(&v->range, v->services, hash, part->body_at, part->body_n, &v->part);
 }
 
 int invitations_apply(struct invitations *v, const struct mail_hit *h)

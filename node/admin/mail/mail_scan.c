@@ -253,10 +253,17 @@ static bool mailboxes_walk(struct walk *w)
     return true;
 }
 
-static bool hash_take(void *arg, const struct store_content *c)
+static bool content_take(void *content_r, const struct store_content *c)
 {
-    *(struct body_hash *)arg = c->hash;
+    *(struct store_content *)content_r = *c;
     return false;
+}
+
+struct body_hash mail_retained_hash(struct store_view *v, const struct store_kept *k)
+{
+    struct store_content c = {};
+    store_content_each(v, k->email_id - 1, content_take, &c);
+    return c.email_id == k->email_id ? c.hash : (struct body_hash){};
 }
 
 static bool retained_is_wanted(const struct mail_scan *s, const struct store_kept *k)
@@ -281,7 +288,7 @@ static bool retained_visit(void *arg, const struct store_kept *k)
         return !walk_is_full(w);
     struct mail_hit *h = examine(w, k->email_id, k->internal_ms, k->size);
     if (h) {
-        store_content_each(w->view, k->email_id - 1, hash_take, &h->hash);
+        h->hash = mail_retained_hash(w->view, k);
         h->retained = *k;
         h->retained.mailbox = h->mailbox;
         h->in_junk = false;

@@ -96,5 +96,7 @@ int mail_scan_step(struct mail_scan *s);
 /* On the main loop: submits the job that runs the next step, after fetching a body that the last step lacked. */
 void mail_scan_submit(struct mail_scan *s, struct compute_job *job);
 void mail_scan_close(struct mail_scan *s);
+/* The hash of a retained message's body; all zero if its content is gone. */
+struct body_hash mail_retained_hash(struct store_view *v, const struct store_kept *k);
 
 #endif

@@ -29,6 +29,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/export_dav.h"
+#include "node/admin/mail/mail_scan.h"
 #include "node/admin/mail/mail_tools.h"
 #include "node/identity/access/access.h"
 #include "node/identity/auth/account_kind.h"
@@ -232,21 +233,6 @@ static int messages_read(struct export_step *x, struct store_view *v)
             .read = contents_add, .part = "mail", .mailbox = number(x, "id"), .after_uid = (uint32_t)first - 1});
 }
 
-static int body_copy(struct export_step *x, uint64_t from, size_t count)
-{
-    int rc = 0;
-    while (rc == 0 && buf_len(&x->body) < count) {
-        struct bytes *owner;
-        struct slice bytes;
-        rc = body_range_read(&x->range, x->call->host->services, &x->hash[x->row], from + buf_len(&x->body),
-                             count - buf_len(&x->body), &owner, &bytes);
-        if (rc == 0)
-            buf_append_slice(&x->body, bytes);
-        bytes_unref(&owner);
-    }
-    return rc;
-}
-
 /* ERR_BUSY: call it again after body_range_submit. */
 static int bodies_add(struct export_step *x)
 {
@@ -259,7 +245,7 @@ static int bodies_add(struct export_step *x)
         size_t room = DATA_MAX - x->data_bytes, count = left < room ? (size_t)left : room;
         x->range.hint = (struct read_hint){.mailbox = x->read == messages_read ? number(x, "id") : 0,
                                            .uid = (uint32_t)json_get_int(row, "uid")};
-        rc = body_copy(x, offset, count);
+        rc = body_range_fill(&x->range, x->call->host->services, &x->hash[x->row], offset, count, &x->body);
         if (rc == ERR_BUSY)
             return err_set(&x->error, rc, "stopped");
         x->data_bytes += count;
@@ -299,23 +285,13 @@ struct held_walk {
     struct store_view *view;
 };
 
-static bool content_take(void *content_r, const struct store_content *c)
-{
-    *(struct store_content *)content_r = *c;
-    return false;
-}
-
 static bool held_add(void *arg, const struct store_kept *k)
 {
     const struct held_walk *w = arg;
-    struct store_content c = {};
     struct buf file = {};
     char day[UTC_TEXT_SIZE];
-    store_content_each(w->view, k->email_id - 1, content_take, &c);
-    const struct stream_message m = {.uid = k->uid,
-                                     .internal_ms = k->internal_ms,
-                                     .size = k->size,
-                                     .hash = c.email_id == k->email_id ? c.hash : (struct body_hash){}};
+    const struct stream_message m = {
+        .uid = k->uid, .internal_ms = k->internal_ms, .size = k->size, .hash = mail_retained_hash(w->view, k)};
     if (message_add(w->step, k->modseq, &m))
         return false;
     buf_append_str(&file, EXPORT_HELD_DIRECTORY "/mail/");
