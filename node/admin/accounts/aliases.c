@@ -216,7 +216,7 @@ static json_t *references_scan(const struct admin_call *c)
 
 static void sweep_report(struct admin_call *c, json_t *before)
 {
-    if (!user_references_sweep_wait(c, before) || json_array_size(before) == 0)
+    if (!user_references_sweep_wait(c, arg(c, "address"), before) || json_array_size(before) == 0)
         return;
     const json_t *after = admin_scan(c, references_scan);
     for (size_t i = json_array_size(before); i-- > 0;)

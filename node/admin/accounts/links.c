@@ -3,9 +3,9 @@
 #include "node/identity/access/credentials.h"
 #include "node/identity/access/link_record.h"
 #include "node/admin/common/link_url.h"
-#include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/identity/auth/password.h"
 #include "node/identity/references/referrers.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/domains/hosted.h"
@@ -140,7 +140,7 @@ static void invited_user_add(struct admin_call *c, struct slice name)
     COMMAND(UserAdd, user_add, USER_ADD);
     if (!text_check_argument(c, "address") || !admin_new_user_quota(c, &op.quota_bytes))
         return;
-    user_password_randomize(c);
+    password_hash_unknown(c->password);
     op.attributes = (Merlion__Attribute *[1]){};
     user_add_attribute(admin_arena(c), &op, DISPLAY_NAME_ATTRIBUTE, name);
     op.address = arg(c, "address");

@@ -2,12 +2,12 @@
 #include "node/admin/accounts/shared_mailbox.h"
 
 #include "node/admin/accounts/share.h"
-#include "node/admin/accounts/user_credentials.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/commands.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/domains/hosted.h"
+#include "node/identity/auth/password.h"
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/sharing/room.h"
 #include "protocol/admin/display_name.h"
@@ -101,7 +101,7 @@ const admin_command *shared_mailbox_command(struct admin_call *c, struct arena *
     merlion__user_add__init(op);
     if (!text_check_argument(c, "address") || !admin_new_user_quota(c, &op->quota_bytes))
         return NULL;
-    user_password_randomize(c);
+    password_hash_unknown(c->password);
     op->address = arg(c, "address");
     op->password = c->password;
     op->locked = op->keep_mail = true;

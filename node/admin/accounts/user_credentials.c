@@ -210,11 +210,6 @@ bool user_credentials_remain(const struct admin_call *c, struct store_view *v, u
     return list.n > 0 || suspended_search(tokens) > 0 || (manages_tokens(c) && tokens_search(c, tokens) > 0);
 }
 
-void user_password_randomize(struct admin_call *c)
-{
-    password_hash_unknown(c->password);
-}
-
 /* ---- user credentials list ---- */
 
 static void user_credentials_list(struct admin_call *c)

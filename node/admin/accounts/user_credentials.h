@@ -20,7 +20,5 @@ void user_orphaned_tokens_report(struct admin_call *c, json_t *data);
 void user_credentials_revoke(const struct admin_call *c, struct store_view *v, uint64_t account, struct arena *a,
                              struct Merlion__AttributesSet *set);
 bool user_credentials_remain(const struct admin_call *c, struct store_view *v, uint64_t account);
-/* Sets c->password to a valid hash of a password that nobody knows. */
-void user_password_randomize(struct admin_call *c);
 
 #endif

@@ -195,12 +195,7 @@ static bool sweep_is_pending(struct admin_call *c, const char *removed, const js
     return pending;
 }
 
-bool user_references_sweep_wait(struct admin_call *c, const json_t *found)
-{
-    return user_references_sweep_wait_for(c, arg(c, "address"), found);
-}
-
-bool user_references_sweep_wait_for(struct admin_call *c, const char *address, const json_t *found)
+bool user_references_sweep_wait(struct admin_call *c, const char *address, const json_t *found)
 {
     int64_t deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;
     while (sweep_is_pending(c, address, found))

@@ -11,11 +11,9 @@ json_t *user_references_find(struct admin_call *c);
 json_t *user_meetings_find(struct admin_call *c);
 /* An admin_call.finish for UserAdd: extends "inherits" and "notes" with references_find_in_options, and ends the call. */
 void user_references_inherited(struct admin_call *c);
-/* A step after the argument "address" has been removed: waits until it and the aliases in `found` are free (store/removal.h).
+/* A step after an address has been removed: waits until it and the aliases in `found` are free (store/removal.h).
  * False: that takes too long, and the result has a note. */
-bool user_references_sweep_wait(struct admin_call *c, const json_t *found);
-/* The same for another address. */
-bool user_references_sweep_wait_for(struct admin_call *c, const char *address, const json_t *found);
+bool user_references_sweep_wait(struct admin_call *c, const char *address, const json_t *found);
 /* A step after the alias "address" has been added: waits until its dormant references have returned. False: that takes too long. */
 bool user_references_return_wait(struct admin_call *c);
 /* A step that both of these end with: waits briefly until paired clusters have followed. The result has a note if one has not. */

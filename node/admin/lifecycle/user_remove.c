@@ -70,7 +70,7 @@ static void live_user_remove(struct admin_call *c, uint64_t erased)
     if (is_cut)
         admin_note(admin_result(c),
                    json_sprintf("The user's own retention period (%d days) does not delay the erasure.", a.keep_days));
-    (void)user_references_sweep_wait(c, found);
+    (void)user_references_sweep_wait(c, op.address, found);
     admin_done_on_all(c);
 }
 

@@ -205,7 +205,7 @@ static void old_address_free(struct admin_call *c, const json_t *referrers)
                    "the user was renamed, but the old address may still be an alias: %s", err_text(rc));
         return;
     }
-    (void)user_references_sweep_wait_for(c, op.address, unfollowed);
+    (void)user_references_sweep_wait(c, op.address, unfollowed);
     report(c, unfollowed);
 }
 

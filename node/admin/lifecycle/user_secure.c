@@ -11,6 +11,7 @@
 #include "node/admin/lifecycle/secured_items.h"
 #include "node/admin/logins/session.h"
 #include "node/identity/auth/admission.h"
+#include "node/identity/auth/password.h"
 #include "node/identity/auth/second_factor.h"
 #include "node/identity/auth/web_login.h"
 #include "node/transport/senders/entry.h"
@@ -290,7 +291,7 @@ ADMIN_COROUTINE(user_secure)
 {
     struct lifecycle l = {.call = c};
     admin_old_login_follow(c);
-    user_password_randomize(c);
+    password_hash_unknown(c->password);
     admin_directory_lock_take(c, admin_wake); /* the directory sync must not lift this lock */
     if (admin_wait(c) && revocation_begin(c, &l) && account_secure(c, &l))
         admin_done_on_all(c);

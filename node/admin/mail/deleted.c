@@ -282,10 +282,7 @@ static void finish(struct deleted *d)
     if (d->came)
         log_event(LOG_INFO, "deleted mail brought back", LOG_S("user", d->address), LOG_U("messages", d->came));
     json_object_update_new(admin_result(d->call), data);
-    if (d->is_list)
-        deleted_items_list(d->call);
-    else
-        deleted_items_restore(d->call);
+    deleted_items_answer(d->call);
 }
 
 static const char *hint_of(const struct deleted *d, int status)
@@ -461,8 +458,9 @@ static bool times_take(struct deleted *d)
     return admin_times(d->call, &d->since_ms, &d->until_ms);
 }
 
-static void begin(struct admin_call *c, bool is_list)
+static void begin(struct admin_call *c)
 {
+    const bool is_list = deleted_is_list(c);
     uint64_t limit =
         admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : DELETED_LIST_DEFAULT;
     if (limit > LIST_MAX) {
@@ -507,9 +505,8 @@ static void begin(struct admin_call *c, bool is_list)
 /* The folders come first: restoring a message would create its folder without the old subscription. */
 static void steps_run(struct admin_call *c)
 {
-    const bool is_list = strcmp(c->request.verb->name, "undelete list") == 0;
-    if (deleted_folders_restore(c, is_list || admin_arg_bool(&c->request, "dry_run")))
-        begin(c, is_list);
+    if (deleted_folders_restore(c, deleted_is_list(c) || admin_arg_bool(&c->request, "dry_run")))
+        begin(c);
 }
 
 static void undelete(struct admin_call *c)
@@ -518,7 +515,7 @@ static void undelete(struct admin_call *c)
     if (deleted_selects_mail(c) && !admin_arg_bool(&c->request, "discarded"))
         admin_coroutine_start(c, steps_run);
     else
-        begin(c, strcmp(c->request.verb->name, "undelete list") == 0);
+        begin(c);
 }
 
 /* ---- how long it stays ---- */

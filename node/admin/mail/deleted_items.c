@@ -44,6 +44,11 @@ static bool only_allows(const struct admin_call *c, const char *kind)
     return !only || strcmp(only, kind) == 0;
 }
 
+bool deleted_is_list(const struct admin_call *c)
+{
+    return strcmp(c->request.verb->name, "undelete list") == 0;
+}
+
 bool deleted_selects_mail(const struct admin_call *c)
 {
     return only_allows(c, "mail") && !admin_arg_string(&c->request, "uid");
@@ -273,8 +278,9 @@ static void result_send(const struct walk *w)
     admin_ok(c, json_incref(admin_result(c)));
 }
 
-static void walk_run(struct admin_call *c, bool is_list)
+static void walk_run(struct admin_call *c)
 {
+    const bool is_list = deleted_is_list(c);
     struct store_account a;
     struct walk w = {c, .since_ms = INT64_MIN, .until_ms = INT64_MAX, .is_list = is_list,
                      .after.deleted_ms = INT64_MAX};
@@ -297,22 +303,7 @@ static void walk_run(struct admin_call *c, bool is_list)
     buf_close(&w.bytes);
 }
 
-static void list_steps(struct admin_call *c)
+void deleted_items_answer(struct admin_call *c)
 {
-    walk_run(c, true);
-}
-
-static void restore_steps(struct admin_call *c)
-{
-    walk_run(c, false);
-}
-
-void deleted_items_list(struct admin_call *c)
-{
-    admin_coroutine_start(c, list_steps);
-}
-
-void deleted_items_restore(struct admin_call *c)
-{
-    admin_coroutine_start(c, restore_steps);
+    admin_coroutine_start(c, walk_run);
 }

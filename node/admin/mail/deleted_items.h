@@ -10,8 +10,8 @@ enum { DELETED_LIST_DEFAULT = 100 };
 bool deleted_selects_mail(const struct admin_call *c);
 bool deleted_selects_items(const struct admin_call *c);
 
-/* Both add to admin_result, and end the call. */
-void deleted_items_list(struct admin_call *c);
-void deleted_items_restore(struct admin_call *c);
+bool deleted_is_list(const struct admin_call *c); /* `undelete list` restores nothing */
+/* Lists or restores the items, adds them to admin_result, and ends the call. */
+void deleted_items_answer(struct admin_call *c);
 
 #endif
