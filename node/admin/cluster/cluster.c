@@ -57,13 +57,9 @@ static void init_answer(struct admin_call *c, json_t *data)
 static bool own_record_exists(struct admin_call *c)
 {
     struct replication_now now;
-    struct store_view *v;
-    if (store_view_open(c->host->services->store, &v) != 0)
-        return false;
+    struct store_view *v = admin_view_if_possible(c);
     replication_now(c->host->services->replication, &now);
-    const bool exists = store_member_get(v, now.id, &(struct store_member){0}) == 0;
-    store_view_close(&v);
-    return exists;
+    return v && store_member_get(v, now.id, &(struct store_member){0}) == 0;
 }
 
 /* A leader answers a read: the cluster takes writes. It has the oldest format until the leader has recorded itself as the first

@@ -79,9 +79,8 @@ static void domain_branding(struct admin_call *c)
     if (!admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
         return;
     if (admin_request_only_looks(&c->request)) {
-        json_t *data = json_object();
-        branding_show(c, data);
-        admin_ok(c, data);
+        branding_show(c, admin_result(c));
+        admin_done(c);
         return;
     }
     c->after = branding_show;

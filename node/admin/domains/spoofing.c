@@ -196,9 +196,8 @@ static void policy_change(struct admin_call *c)
     if (!admin_scope_find(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope))
         return;
     if (!admin_arg_given(&c->request, "action") && !admin_arg_given(&c->request, "except") && !edits_exceptions(c)) {
-        json_t *data = json_object();
-        state_show(c, data);
-        admin_ok(c, data);
+        state_show(c, admin_result(c));
+        admin_done(c);
     } else if (admin_arg_given(&c->request, "except") && edits_exceptions(c)) {
         admin_fail(c, ERR_INVALID, NULL,
                    "--except replaces the exceptions: do not combine it with --add-except or --remove-except");

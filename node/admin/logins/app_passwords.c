@@ -241,9 +241,8 @@ static void user_app_password_policy(struct admin_call *c)
     if (!admin_scope_find(c, "scope", SCOPE_ANY, &scope))
         return;
     if (!policy) {
-        json_t *data = json_object();
-        policy_show(c, data);
-        admin_ok(c, data);
+        policy_show(c, admin_result(c));
+        admin_done(c);
     } else {
         struct arena *arena = admin_arena(c);
         Merlion__Command command;

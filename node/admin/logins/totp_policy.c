@@ -78,9 +78,8 @@ static void user_totp_policy(struct admin_call *c)
     if (!admin_scope_find(c, "scope", SCOPE_CLUSTER | SCOPE_DOMAIN, &scope))
         return;
     if (!names) {
-        json_t *data = json_object();
-        policy_show(c, data);
-        admin_ok(c, data);
+        policy_show(c, admin_result(c));
+        admin_done(c);
     } else if (!roles_read(names, &roles)) {
         admin_fail(c, ERR_INVALID, "see: mailctl user totp policy --help", "roles: expected " EXPECTED);
     } else {

@@ -177,32 +177,24 @@ static bool entry_visit(void *arg, const struct dav_kept *k)
 /* ---- steps ---- */
 
 struct booking_job {
-    struct compute_job job;
     const struct walk *walk;
     int status;
     bool is_taken;
 };
 
-static void booking_work(struct compute_job *job)
+static void booking_work(void *arg)
 {
-    struct booking_job *j = container_of(job, struct booking_job, job);
+    struct booking_job *j = arg;
     j->status = booking_check(j->walk->call->host->services, j->walk->booking, &j->is_taken);
-}
-
-static void booking_done(struct task *t)
-{
-    admin_wake(container_of(t, struct booking_job, job.task)->walk->call);
 }
 
 /* Takes the booking out of the command if it is not to be stored. */
 static int booking_filter(struct walk *w)
 {
     struct admin_call *c = w->call;
-    struct booking_job j = {.job = {.task.run = booking_done, .home = &c->host->loop->queue, .work = booking_work},
-                            .walk = w,
-                            .status = ERR_CANCELED};
-    compute_submit(c->host->services->behind, &j.job);
-    admin_wait(c);
+    struct booking_job j = {.walk = w, .status = ERR_CANCELED};
+    store_view_close(&c->view);
+    (void)frame_work(c->frame, c->host->services->behind, 1, booking_work, &j);
     if (j.is_taken || admin_arg_bool(&c->request, "dry_run"))
         w->command->dav_write->n_changes = 0;
     if (j.status || !j.is_taken)

@@ -195,9 +195,8 @@ static void forward_now(struct admin_call *c)
     if (!v)
         return;
     if (admin_request_only_looks(&c->request)) {
-        json_t *data = json_object();
-        current_report(c, data);
-        admin_ok(c, data);
+        current_report(c, admin_result(c));
+        admin_done(c);
         return;
     }
     c->after = current_report;

@@ -226,9 +226,8 @@ static void user_vacation(struct admin_call *c)
     if (!v)
         return;
     if (admin_request_only_looks(&c->request)) {
-        json_t *data = json_object();
-        current_report(c, data);
-        admin_ok(c, data);
+        current_report(c, admin_result(c));
+        admin_done(c);
         return;
     }
     struct store_vacation vacation = current_get(v, &owner.id);
