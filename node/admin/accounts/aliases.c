@@ -41,9 +41,6 @@ static int wildcard_check(struct admin_call *c, struct slice alias, struct slice
 /* 0, or the call has failed: nobody is there to get the mail, or it would go round. */
 static int target_check(struct admin_call *c, struct store_view *v, const char *target)
 {
-    uint64_t account;
-    unsigned n;
-    struct resolve_foreign elsewhere;
     struct slice address = slice_str(target);
     if (strpbrk(target, ", ") || !strchr(target, '@')) {
         admin_fail(c, ERR_INVALID, "separate targets with spaces", "%s is not a mail address", target);
@@ -58,7 +55,7 @@ static int target_check(struct admin_call *c, struct store_view *v, const char *
         return wildcard_check(c, alias, address);
     if (!access_reaches(v, &c->principal, address))
         return 0;
-    if (directory_resolve(v, address, &account, 1, &n, &elsewhere) == RESOLVE_UNKNOWN) {
+    if (admin_address_is_unknown(v, target)) {
         admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
                    "no such user or alias: %s", target);
         return ERR_NOTFOUND;

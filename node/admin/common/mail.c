@@ -2,6 +2,7 @@
 #include "node/admin/common/mail.h"
 
 #include "node/identity/access/access.h"
+#include "node/identity/directory/directory.h"
 #include "node/identity/references/referrers.h"
 #include "node/identity/directory/old_login.h"
 #include "store/domain_place.h"
@@ -50,6 +51,14 @@ bool admin_account_find(struct store_view *v, const char *address, struct store_
 {
     char lower[ADMIN_ADDRESS_MAX];
     return v && store_account_find(v, admin_lower(address, lower), a_r) == 0;
+}
+
+bool admin_address_is_unknown(struct store_view *v, const char *address)
+{
+    struct resolve_foreign remote;
+    uint64_t account;
+    unsigned n;
+    return directory_resolve(v, slice_str(address), &account, 1, &n, &remote) == RESOLVE_UNKNOWN;
 }
 
 /* The address may be the one from before a rename. */

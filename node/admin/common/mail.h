@@ -27,6 +27,8 @@ void admin_list_answer(struct admin_call *c, const char *key, void (*fill)(struc
 struct store_view *admin_list_view(struct admin_call *c);
 /* Looks up an address in any letter case. False also if v is NULL, as from admin_view_if_possible. Any thread. */
 bool admin_account_find(struct store_view *v, const char *address, struct store_account *a_r);
+/* Would mail for this address find no recipient? Any thread. */
+bool admin_address_is_unknown(struct store_view *v, const char *address);
 /* admin_view, and in it the account that an argument names. NULL: the call has failed. */
 struct store_view *admin_account_view(struct admin_call *c, const char *argument, struct store_account *a_r);
 /* Appends referrers_notes to the "notes" of an answer, which it has afterwards in any case. */

@@ -16,20 +16,14 @@
 
 static void domain_add_now(struct admin_call *c)
 {
-    uint64_t account;
-    unsigned n;
     const char *to = arg(c, "catch_all");
     if (!text_check_argument(c, "name") || !text_check_argument(c, "catch_all"))
         return;
     struct store_view *v = to[0] && strcmp(to, "none") != 0 ? admin_view_if_possible(c) : NULL;
-    if (v) {
-        struct resolve_foreign elsewhere;
-        enum resolve found = directory_resolve(v, slice_str(to), &account, 1, &n, &elsewhere);
-        if (found == RESOLVE_UNKNOWN) {
-            admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
-                       "no such user or alias: %s", to);
-            return;
-        }
+    if (v && admin_address_is_unknown(v, to)) {
+        admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
+                   "no such user or alias: %s", to);
+        return;
     }
     COMMAND(DomainAdd, domain_add, DOMAIN_ADD);
     op.name = arg(c, "name");

@@ -129,16 +129,13 @@ static bool is_restricted(struct store_view *v, const char *address)
 static bool postmaster_check(struct admin_call *c, struct store_view *v, const char *alias, const char *to)
 {
     struct store_account user;
-    struct resolve_foreign remote;
-    uint64_t account;
-    unsigned n;
     bool known = to && access_reaches(v, &c->principal, slice_str(to));
     if (store_account_find(v, slice_str(alias), &user) == 0)
         admin_fail(c, ERR_EXISTS, "to pass that user's mail on, see: mailctl user forward --help",
                    "%s is a user, and so is the domain's postmaster", alias);
     else if (to && (strpbrk(to, ", ") || !strchr(to, '@')))
         admin_fail(c, ERR_INVALID, "specify one address, or default", "%s is not a mail address", to);
-    else if (known && directory_resolve(v, slice_str(to), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
+    else if (known && admin_address_is_unknown(v, to))
         admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list", "no such user or alias: %s", to);
     else if (known && store_alias_loops(v, slice_str(alias), slice_str(to)))
         admin_fail(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", to, alias);

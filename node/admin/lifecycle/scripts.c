@@ -25,15 +25,6 @@ struct store_forward lifecycle_forward(const struct lifecycle *l)
     return forward;
 }
 
-static struct store_vacation vacation_of(const struct lifecycle *l)
-{
-    struct store_vacation vacation = {0};
-    uint64_t version = lifecycle_sieve(l).vacation;
-    if (version)
-        (void)store_vacation_get(l->view, version, &vacation);
-    return vacation;
-}
-
 /* name: empty for none. A script that has been deleted meanwhile is left out. */
 static Merlion__Command *script_next(struct lifecycle *l, const char *name)
 {
@@ -79,7 +70,7 @@ static Merlion__Command *forward_next(struct lifecycle *l, const json_t *given)
 
 static Merlion__Command *vacation_next(struct lifecycle *l, const struct store_vacation *wanted)
 {
-    struct store_vacation is = vacation_of(l);
+    struct store_vacation is = vacation_get(l->view, l->account.id);
     bool same = slice_eq(is.text, wanted->text) &&
                 (wanted->text.n == 0 || (slice_eq(is.subject, wanted->subject) && is.from_ms == wanted->from_ms &&
                                          is.until_ms == wanted->until_ms && is.interval_s == wanted->interval_s &&
@@ -92,7 +83,7 @@ static Merlion__Command *reply_next(struct lifecycle *l, const json_t *given)
 {
     if (!given && !json_get_bool(l->record, "replies"))
         return NULL;
-    struct store_vacation wanted = vacation_of(l);
+    struct store_vacation wanted = vacation_get(l->view, l->account.id);
     if (given)
         wanted = (struct store_vacation){.subject = slice_str(json_get_text(given, "subject")),
                                          .text = slice_str(json_get_text(given, "text"))};
@@ -113,7 +104,7 @@ static Merlion__Command *vacation_restore_next(struct lifecycle *l, const json_t
 void lifecycle_scripts_remember(struct lifecycle *l, json_t *was, Merlion__Command *command)
 {
     struct store_forward forward = lifecycle_forward(l);
-    struct store_vacation v = vacation_of(l);
+    struct store_vacation v = vacation_get(l->view, l->account.id);
     json_t *targets = json_array();
     while (forward.targets.n)
         json_array_append_new(targets, leaver_user_make(l->view, slice_str(forward_target_next(&forward.targets))));
@@ -173,14 +164,15 @@ void lifecycle_scripts_keep(struct lifecycle *l)
 {
     json_t *now = admin_own(l->call, json_object());
     lifecycle_scripts_remember(l, now, lifecycle_attributes(l));
-    settings_keep(l, now, json_get_bool(l->record, "replies") ? SLICE_LITERAL("") : vacation_of(l).text);
+    settings_keep(l, now,
+                  json_get_bool(l->record, "replies") ? SLICE_LITERAL("") : vacation_get(l->view, l->account.id).text);
     settings_keep(l, json_object_get(l->record, "was"), lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE));
 }
 
 /* A leaver's reply is the operator's. JMAP keeps the text of a reply that is off, for the next vacation. */
 static Merlion__Command *vacation_remove_next(struct lifecycle *l)
 {
-    struct store_vacation v = vacation_of(l);
+    struct store_vacation v = vacation_get(l->view, l->account.id);
     if (v.text.n && !json_get_bool(l->record, "replies")) {
         lifecycle_removed(l, "vacation", v.subject, v.text);
         return vacation_next(l, &(struct store_vacation){0});

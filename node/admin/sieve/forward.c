@@ -2,6 +2,7 @@
 #include "node/admin/sieve/forward.h"
 
 #include "node/admin/common/commands.h"
+#include "node/admin/common/mail.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/list_edit.h"
@@ -74,14 +75,10 @@ int forward_targets_check(struct store_view *v, const struct principal *p, struc
 {
     for (struct slice rest = targets; rest.n > 0;) {
         const char *target = forward_target_next(&rest);
-        struct resolve_foreign remote;
-        uint64_t account;
-        unsigned n;
         const char *denied = p->role == ROLE_ADMINISTRATOR ? NULL : sieve_forward_denied(v, slice_str(target));
         if (denied)
             return err_set(e, ERR_DENIED, "%s: %s", target, denied);
-        if (access_knows(v, p, slice_str(target)) &&
-            directory_resolve(v, slice_str(target), &account, 1, &n, &remote) == RESOLVE_UNKNOWN)
+        if (access_knows(v, p, slice_str(target)) && admin_address_is_unknown(v, target))
             return err_set(e, ERR_NOTFOUND, "no such user or alias: %s", target);
     }
     return 0;

@@ -147,11 +147,12 @@ Merlion__Command *vacation_command(struct arena *a, uint64_t account, const stru
 /* ---- the command ---- */
 
 /* All zero if the user has none. */
-static struct store_vacation current_get(struct store_view *v, const struct script_owner *owner)
+struct store_vacation vacation_get(struct store_view *v, uint64_t account)
 {
+    const struct script_owner owner = {.kind = SCRIPT_OWNER_ACCOUNT, .account = account};
     struct store_sieve s;
     struct store_vacation vacation;
-    bool found = store_sieve_get(v, owner, &s) == 0 && s.vacation && store_vacation_get(v, s.vacation, &vacation) == 0;
+    bool found = store_sieve_get(v, &owner, &s) == 0 && s.vacation && store_vacation_get(v, s.vacation, &vacation) == 0;
     return found ? vacation : (struct store_vacation){0};
 }
 
@@ -163,7 +164,7 @@ static void current_report(struct admin_call *c, json_t *data)
     if (!v)
         return;
     (void)script_owner_find(v, admin_arg_string(&c->request, "address"), &owner);
-    struct store_vacation vacation = current_get(v, &owner.id);
+    struct store_vacation vacation = vacation_get(v, owner.id.account);
     json_object_update_new(data, json_pack("{s:s, s:s, s:n, s:n, s:n, s:n, s:n}", "address", owner.name, "state", "off",
                                            "from", "until", "interval", "subject", "text"));
     json_object_set_new(data, "set_by", vacation.text.n ? json_string(set_by_name(vacation.by_user)) : json_null());
@@ -230,7 +231,7 @@ static void user_vacation(struct admin_call *c)
         admin_done(c);
         return;
     }
-    struct store_vacation vacation = current_get(v, &owner.id);
+    struct store_vacation vacation = vacation_get(v, owner.id.account);
     int rc = request_merge(c, &vacation, &e);
     /* An operator who changes only an option does not adopt the user's text. */
     vacation.by_user |= set_by_user(&c->principal, owner.id.account);

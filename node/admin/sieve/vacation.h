@@ -21,5 +21,7 @@ void vacation_period_describe(const struct store_vacation *vacation, struct buf 
 
 /* Everything is allocated in the arena. An empty text removes the reply. */
 Merlion__Command *vacation_command(struct arena *a, uint64_t account, const struct store_vacation *vacation);
+/* The user's reply; all zero if there is none. */
+struct store_vacation vacation_get(struct store_view *v, uint64_t account);
 
 #endif
