@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "node/core/runtime/client.h"
 #include "protocol/admin/result.h"
+#include "protocol/http/response.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -146,33 +147,6 @@ void api_respond(struct api_request *r, int status, json_t *data)
     finish(r, admin_is_incomplete(data) ? ADMIN_INCOMPLETE_HTTP_STATUS : status, "application/json", "result", data);
 }
 
-/* With the type "about:blank", the title is the status's phrase (RFC 9457 section 4.2.1). */
-static const char *title_of(int status)
-{
-    static const struct {
-        int status;
-        const char *title;
-    } titles[] = {{400, "Bad Request"},
-                  {401, "Unauthorized"},
-                  {403, "Forbidden"},
-                  {404, "Not Found"},
-                  {405, "Method Not Allowed"},
-                  {409, "Conflict"},
-                  {410, "Gone"},
-                  {413, "Content Too Large"},
-                  {415, "Unsupported Media Type"},
-                  {422, "Unprocessable Content"},
-                  {429, "Too Many Requests"},
-                  {500, "Internal Server Error"},
-                  {502, "Bad Gateway"},
-                  {503, "Service Unavailable"},
-                  {507, "Insufficient Storage"}};
-    for (size_t i = 0; i < sizeof titles / sizeof titles[0]; i++)
-        if (titles[i].status == status)
-            return titles[i].title;
-    return "Error";
-}
-
 static json_t *problem_text(const char *text)
 {
     struct buf hidden = {0};
@@ -188,9 +162,10 @@ void api_problem(struct api_request *r, int status, const char *code, const char
     va_start(ap, format);
     vsnprintf(detail, sizeof detail, format, ap);
     va_end(ap);
+    /* With the type "about:blank", the title is the status's phrase (RFC 9457 section 4.2.1). */
     json_t *problem =
-        json_pack("{s:s, s:s, s:i, s:o, s:s, s:o*}", "type", "about:blank", "title", title_of(status), "status", status,
-                  "detail", problem_text(detail), "code", code, "hint", hint ? problem_text(hint) : NULL);
+        json_pack("{s:s, s:s, s:i, s:o, s:s, s:o*}", "type", "about:blank", "title", http_reason(status), "status",
+                  status, "detail", problem_text(detail), "code", code, "hint", hint ? problem_text(hint) : NULL);
     finish(r, status, "application/problem+json", "problem", problem);
 }
 
