@@ -247,9 +247,14 @@ static void status_got(struct task *t)
     admin_wake(container_of(t, struct admin_call, status.task));
 }
 
+bool admin_status_wait(struct admin_call *c, int64_t timeout_ms)
+{
+    admin_status(c, false, timeout_ms, status_got);
+    return admin_wait(c);
+}
+
 struct store_view *admin_status_view(struct admin_call *c)
 {
     enum { WAIT_MS = 3000 };
-    admin_status(c, false, WAIT_MS, status_got);
-    return admin_wait(c) ? admin_view(c) : NULL;
+    return admin_status_wait(c, WAIT_MS) ? admin_view(c) : NULL;
 }

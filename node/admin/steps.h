@@ -26,7 +26,9 @@ json_t *admin_own(struct admin_call *c, json_t *value);
 
 /* A read barrier. */
 bool admin_sync(struct admin_call *c);
-/* Asks all members, for c->status, and returns admin_view. NULL: the call has failed. */
+/* Asks all members, for c->status. */
+bool admin_status_wait(struct admin_call *c, int64_t timeout_ms);
+/* The same, and returns admin_view. NULL: the call has failed. */
 struct store_view *admin_status_view(struct admin_call *c);
 /* Commits a command that does not complete the operation; the audit log then has it as started. hint: may be NULL. */
 bool admin_commit_step(struct admin_call *c, const admin_command *command, const char *hint);

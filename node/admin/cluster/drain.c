@@ -2,13 +2,9 @@
 #include "node/admin/cluster/drain.h"
 
 #include "node/admin/preview/stop_verdict.h"
+#include "node/admin/steps.h"
 
 enum { ANSWER_WAIT_MS = 3000, STATUS_WAIT_MS = 1000 };
-
-struct remote_drain {
-    struct question question;
-    struct admin_call *call;
-};
 
 static void set_draining(const struct admin_host *host, bool draining)
 {
@@ -31,24 +27,24 @@ void admin_drain_answer(void *arg, struct asked *asked)
         set_draining(host, draining);
 }
 
-static void answered(struct task *t)
+static void remote_run(struct admin_call *c, const char *name, bool draining)
 {
-    struct remote_drain *d = container_of(t, struct remote_drain, question.task);
-    const char *name = admin_arg_string(&d->call->request, "name");
+    struct question q = {.kind = QUESTION_DRAIN, .wait_ms = ANSWER_WAIT_MS};
     bool done = false, silent = false;
-    for (unsigned i = 0; i < d->question.answer_n; i++) {
-        done |= buf_len(&d->question.answers[i].bytes) > 0;
-        silent |= !d->question.answers[i].heard;
+    buf_put_u8(&q.ask, draining);
+    buf_append_slice(&q.ask, slice_first(slice_str(name), ADMIN_ADDRESS_MAX));
+    (void)admin_ask(c, &q);
+    for (unsigned i = 0; i < q.answer_n; i++) {
+        done |= buf_len(&q.answers[i].bytes) > 0;
+        silent |= !q.answers[i].heard;
     }
     if (done)
-        succeed(d->call, name);
+        succeed(c, name);
     else if (silent)
-        admin_fail(d->call, ERR_UNAVAILABLE, "see: mailctl status", "no node named %s has answered; it may be down",
-                   name);
+        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no node named %s has answered; it may be down", name);
     else
-        admin_fail(d->call, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s", name);
-    question_close(&d->question);
-    mem_free(d);
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s", name);
+    question_close(&q);
 }
 
 static void run(struct admin_call *c, bool draining)
@@ -57,44 +53,32 @@ static void run(struct admin_call *c, bool draining)
     if (!name || strcmp(name, c->host->config->name) == 0) {
         set_draining(c->host, draining);
         succeed(c, c->host->config->name);
-        return;
+    } else if (admin_needs_member(c)) {
+        remote_run(c, name, draining);
     }
-    if (!admin_needs_member(c))
-        return;
-    struct remote_drain *d = mem_zalloc(sizeof *d);
-    d->call = c;
-    d->question = (struct question){
-        .task.run = answered, .home = &c->host->loop->queue, .kind = QUESTION_DRAIN, .wait_ms = ANSWER_WAIT_MS};
-    buf_put_u8(&d->question.ask, draining);
-    buf_append_slice(&d->question.ask, slice_first(slice_str(name), ADMIN_ADDRESS_MAX));
-    questions_ask(c->host->questions, &d->question);
 }
 
-static void drain_status_got(struct task *t)
+ADMIN_COROUTINE(drain)
 {
-    struct admin_call *c = container_of(t, struct admin_call, status.task);
     struct stop_risks risks;
-    (void)stop_verdict_add(c, &risks);
+    if (admin_is_member(c->host)) {
+        if (!admin_status_wait(c, STATUS_WAIT_MS))
+            return;
+        (void)stop_verdict_add(c, &risks);
+    }
     run(c, true);
 }
 
-static void drain(struct admin_call *c)
-{
-    if (admin_is_member(c->host))
-        admin_status(c, false, STATUS_WAIT_MS, drain_status_got);
-    else
-        run(c, true);
-}
-
-static void undrain(struct admin_call *c)
+ADMIN_COROUTINE(undrain)
 {
     run(c, false);
 }
 
-static void verdict_status_got(struct task *t)
+ADMIN_COROUTINE(ok_to_stop)
 {
-    struct admin_call *c = container_of(t, struct admin_call, status.task);
     struct stop_risks risks;
+    if (!admin_status_wait(c, STATUS_WAIT_MS))
+        return;
     if (c->status.status)
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "this node is joining or stopping");
     else if (stop_verdict_add(c, &risks))
@@ -102,11 +86,6 @@ static void verdict_status_got(struct task *t)
     else
         admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s",
                    admin_arg_string(&c->request, "name"));
-}
-
-static void ok_to_stop(struct admin_call *c)
-{
-    admin_status(c, false, STATUS_WAIT_MS, verdict_status_got);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

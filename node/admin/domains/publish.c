@@ -73,17 +73,12 @@ static void tlsa_add(const struct replication_status *s, const struct question *
         domain_records_tlsa_add(r, shown, n);
 }
 
-static void status_got(struct task *t)
-{
-    admin_wake(container_of(t, struct admin_call, status.task));
-}
-
 /* A step (node/admin/steps.h). The caller closes the records. */
 static bool records_get(struct admin_call *c, struct domain_records *r)
 {
     struct question q = {.kind = QUESTION_TOPOLOGY, .wait_ms = WAIT_MS};
-    admin_status(c, false, 1000, status_got); /* host names come from the members */
-    if (!admin_wait(c) || !admin_needs_member(c) || !records_open(c, r))
+    /* Host names come from the members. */
+    if (!admin_status_wait(c, 1000) || !admin_needs_member(c) || !records_open(c, r))
         return false;
     for (unsigned i = 0; i < c->status.n; i++)
         if (!c->status.members[i].hostname[0] && !c->status.members[i].self)

@@ -3,6 +3,7 @@
 #include "node/admin/common/preview.h"
 #include "node/admin/dry_run.h"
 #include "node/admin/preview/stop_verdict.h"
+#include "node/admin/steps.h"
 
 enum { STATUS_WAIT_MS = 1000 };
 
@@ -14,10 +15,11 @@ static void outage_count(struct preview *p)
         preview_add_users(p, owner_cluster(), &e);
 }
 
-static void status_got(struct task *t)
+ADMIN_COROUTINE(drain_preview)
 {
-    struct admin_call *c = container_of(t, struct admin_call, status.task);
     struct stop_risks risks;
+    if (!admin_status_wait(c, STATUS_WAIT_MS))
+        return;
     const char *name = admin_arg_string(&c->request, "name");
     const bool is_known = stop_verdict_add(c, &risks);
     if (!is_known && c->status.status == 0 && name && strcmp(name, c->host->config->name) != 0) {
@@ -32,8 +34,4 @@ static void status_got(struct task *t)
     preview_start(c, outage_count, is_last);
 }
 
-static void drain_preview(struct admin_call *c)
-{
-    admin_status(c, false, STATUS_WAIT_MS, status_got);
-}
 admin_handler *const admin_preview_drain = drain_preview;
