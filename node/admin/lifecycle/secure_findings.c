@@ -1,7 +1,6 @@
 /* The findings of `user secure`, stored as a JSON array of {kind, name, value}. Main loop. */
 #include "node/admin/lifecycle/secure_findings.h"
 
-
 #include <stdlib.h>
 
 #define FINDINGS_ATTRIBUTE "secured.findings"
