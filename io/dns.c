@@ -13,25 +13,13 @@
 
 enum { BUCKETS = 1024 };
 
-enum kind {
-    KIND_ADDRESSES,
-    KIND_FOUR,
-    KIND_SIX,
-    KIND_MX,
-    KIND_TEXTS,
-    KIND_NAMES,
-    KIND_TLSA,
-    KIND_SERVICES,
-    KIND_ALIAS
-};
-
 /* A question, its answer once there is one, and who waits for it. */
 struct entry {
     struct list bucket, age; /* age: oldest answer first; only when answered */
     struct list waiting;     /* dns_lookup's */
     struct list ready;       /* in dns.ready while answered with lookups waiting */
     struct dns *dns;
-    enum kind kind;
+    enum dns_kind kind;
     unsigned asking; /* queries not yet answered */
     int64_t until_ms;
     unsigned six_n;
@@ -54,7 +42,7 @@ struct dns {
 
 /* ---- entries ---- */
 
-static struct list *bucket_of(struct dns *d, const char *name, enum kind kind)
+static struct list *bucket_of(struct dns *d, const char *name, enum dns_kind kind)
 {
     return &d->buckets[(checksum64(slice_str(name)) + kind) % BUCKETS];
 }
@@ -70,7 +58,7 @@ static void entry_free(struct entry *e)
     mem_free(e);
 }
 
-static struct entry *entry_get(struct dns *d, const char *name, enum kind kind)
+static struct entry *entry_get(struct dns *d, const char *name, enum dns_kind kind)
 {
     char lower[DNS_NAME_MAX + 1];
     snprintf(lower, sizeof lower, "%s", name);
@@ -109,11 +97,11 @@ static struct entry *entry_get(struct dns *d, const char *name, enum kind kind)
 static size_t answer_size(const struct entry *e)
 {
     const struct dns_answer *a = e->answer;
-    size_t used = e->kind == KIND_TEXTS || e->kind == KIND_TLSA ? a->texts_n
-                  : e->kind == KIND_MX                          ? a->n * sizeof a->mx[0]
-                  : e->kind == KIND_NAMES                       ? a->n * sizeof a->names[0]
-                  : e->kind == KIND_SERVICES                    ? a->n * sizeof a->services[0]
-                                                                : a->n * sizeof a->addresses[0];
+    size_t used = e->kind == DNS_TXT || e->kind == DNS_TLSA ? a->texts_n
+                  : e->kind == DNS_MX                       ? a->n * sizeof a->mx[0]
+                  : e->kind == DNS_PTR                      ? a->n * sizeof a->names[0]
+                  : e->kind == DNS_SRV                      ? a->n * sizeof a->services[0]
+                                                            : a->n * sizeof a->addresses[0];
     return offsetof(struct dns_answer, mx) + used;
 }
 
@@ -131,7 +119,7 @@ static void answers_give(uv_idle_t *idle)
         l->pending = false;
         struct dns_answer a;
         memcpy(&a, e->answer, answer_size(e));
-        if (e->kind == KIND_MX)
+        if (e->kind == DNS_MX)
             dns_mx_shuffle(&a);
         l->done(l, &a); /* may free the dns' entries (flush), not the dns */
     }
@@ -168,8 +156,8 @@ static bool is_secure(const struct entry *e, int status, const unsigned char *in
 static void one_got(void *arg, int status, int timeouts, unsigned char *in, int n)
 {
     static void (*const takes[])(int status, const unsigned char *in, int n, struct dns_answer *a) = {
-        [KIND_MX] = dns_answer_mx,     [KIND_TEXTS] = dns_answer_texts,       [KIND_NAMES] = dns_answer_names,
-        [KIND_TLSA] = dns_answer_tlsa, [KIND_SERVICES] = dns_answer_services, [KIND_ALIAS] = dns_answer_alias};
+        [DNS_MX] = dns_answer_mx,     [DNS_TXT] = dns_answer_texts,    [DNS_PTR] = dns_answer_names,
+        [DNS_TLSA] = dns_answer_tlsa, [DNS_SRV] = dns_answer_services, [DNS_CNAME] = dns_answer_alias};
     struct entry *e = arg;
     (void)timeouts;
     e->asking--;
@@ -182,7 +170,7 @@ static void family_got(void *arg, int status, int timeouts, unsigned char *in, i
 {
     struct entry *e = arg;
     struct dns_answer *a = e->answer;
-    int family = e->kind == KIND_FOUR ? AF_INET : AF_INET6;
+    int family = e->kind == DNS_A ? AF_INET : AF_INET6;
     (void)timeouts;
     e->asking--;
     a->secure = is_secure(e, status, in, n);
@@ -221,16 +209,15 @@ static void six_got(void *arg, int status, int timeouts, unsigned char *in, int 
     dns_channel_ask(d->channel, e->name, ns_t_a, four_got, e);
 }
 
-static void lookup_start(struct dns *d, const char *name, enum kind kind, struct dns_lookup *l)
+void dns_ask(struct dns *d, enum dns_kind kind, const char *name, struct dns_lookup *l)
 {
     static const struct {
         int type;
         ares_callback got;
-    } questions[] = {[KIND_ADDRESSES] = {ns_t_aaaa, six_got}, [KIND_FOUR] = {ns_t_a, family_got},
-                     [KIND_SIX] = {ns_t_aaaa, family_got},    [KIND_MX] = {ns_t_mx, one_got},
-                     [KIND_TEXTS] = {ns_t_txt, one_got},      [KIND_NAMES] = {ns_t_ptr, one_got},
-                     [KIND_TLSA] = {ns_t_tlsa, one_got},      [KIND_SERVICES] = {ns_t_srv, one_got},
-                     [KIND_ALIAS] = {ns_t_cname, one_got}};
+    } questions[] = {
+        [DNS_ADDRESSES] = {ns_t_aaaa, six_got}, [DNS_A] = {ns_t_a, family_got},  [DNS_AAAA] = {ns_t_aaaa, family_got},
+        [DNS_MX] = {ns_t_mx, one_got},          [DNS_TXT] = {ns_t_txt, one_got}, [DNS_PTR] = {ns_t_ptr, one_got},
+        [DNS_TLSA] = {ns_t_tlsa, one_got},      [DNS_SRV] = {ns_t_srv, one_got}, [DNS_CNAME] = {ns_t_cname, one_got}};
     struct entry *e = entry_get(d, name, kind);
     ENSURE(!l->pending);
     l->pending = true;
@@ -249,51 +236,6 @@ static void lookup_start(struct dns *d, const char *name, enum kind kind, struct
         questions[kind].got(e, ARES_EBADNAME, 0, NULL, 0);
     else
         dns_channel_ask(d->channel, e->name, questions[kind].type, questions[kind].got, e);
-}
-
-void dns_mx(struct dns *d, const char *domain, struct dns_lookup *l)
-{
-    lookup_start(d, domain, KIND_MX, l);
-}
-
-void dns_addresses(struct dns *d, const char *host, struct dns_lookup *l)
-{
-    lookup_start(d, host, KIND_ADDRESSES, l);
-}
-
-void dns_addresses_four(struct dns *d, const char *host, struct dns_lookup *l)
-{
-    lookup_start(d, host, KIND_FOUR, l);
-}
-
-void dns_addresses_six(struct dns *d, const char *host, struct dns_lookup *l)
-{
-    lookup_start(d, host, KIND_SIX, l);
-}
-
-void dns_names(struct dns *d, const char *reverse, struct dns_lookup *l)
-{
-    lookup_start(d, reverse, KIND_NAMES, l);
-}
-
-void dns_alias(struct dns *d, const char *name, struct dns_lookup *l)
-{
-    lookup_start(d, name, KIND_ALIAS, l);
-}
-
-void dns_texts(struct dns *d, const char *name, struct dns_lookup *l)
-{
-    lookup_start(d, name, KIND_TEXTS, l);
-}
-
-void dns_tlsa(struct dns *d, const char *name, struct dns_lookup *l)
-{
-    lookup_start(d, name, KIND_TLSA, l);
-}
-
-void dns_services(struct dns *d, const char *name, struct dns_lookup *l)
-{
-    lookup_start(d, name, KIND_SERVICES, l);
 }
 
 void dns_cancel(struct dns_lookup *l)

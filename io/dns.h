@@ -37,6 +37,18 @@ struct dns_config {
     bool watched;         /* for dns_resolvers_are_down: a failed lookup causes test queries */
 };
 
+enum dns_kind {
+    DNS_ADDRESSES, /* both A and AAAA */
+    DNS_A,
+    DNS_AAAA,
+    DNS_MX,
+    DNS_TXT,
+    DNS_PTR,   /* of "1.2.0.192.in-addr.arpa" */
+    DNS_TLSA,  /* of "_25._tcp.mx.example" */
+    DNS_SRV,   /* of "_imaps._tcp.example.org" */
+    DNS_CNAME, /* DNS_FOUND: the name itself is an alias, wherever it leads to */
+};
+
 enum dns_result {
     DNS_FOUND,
     DNS_NO_NAME,   /* NXDOMAIN: no such name */
@@ -90,22 +102,13 @@ void dns_free(struct dns **d);
 /* Does some watched instance get no answer to its test queries? Any thread. */
 bool dns_resolvers_are_down(void);
 
-void dns_mx(struct dns *d, const char *domain, struct dns_lookup *l);
-void dns_addresses(struct dns *d, const char *host, struct dns_lookup *l);
-void dns_addresses_four(struct dns *d, const char *host, struct dns_lookup *l); /* of IPv4 alone */
-void dns_addresses_six(struct dns *d, const char *host, struct dns_lookup *l);
-void dns_texts(struct dns *d, const char *name, struct dns_lookup *l);
-void dns_tlsa(struct dns *d, const char *name, struct dns_lookup *l); /* of "_25._tcp.mx.example" */
+void dns_ask(struct dns *d, enum dns_kind kind, const char *name, struct dns_lookup *l);
 /* Takes the next record (RFC 6698 2.1: usage, selector, matching type, data: at least these three octets) off what
- * dns_tlsa found: texts, texts_n. */
+ * a DNS_TLSA lookup found: texts, texts_n. */
 bool dns_tlsa_next(struct slice *records, struct slice *record_r);
-/* FOUND: the name itself is an alias, wherever it leads to. */
-void dns_alias(struct dns *d, const char *name, struct dns_lookup *l);
-void dns_names(struct dns *d, const char *reverse, struct dns_lookup *l); /* PTR of "1.2.0.192.in-addr.arpa" */
-/* That name, of an address; false: it is none. */
+/* The name for DNS_PTR, of an address; false: it is none. */
 bool dns_reverse(const char *address, char out[DNS_REVERSE_MAX]);
-void dns_services(struct dns *d, const char *name, struct dns_lookup *l); /* SRV of "_imaps._tcp.example.org" */
-void dns_cancel(struct dns_lookup *l);                                    /* harmless when none is under way */
-void dns_flush(struct dns *d);                                            /* forgets what it knows */
+void dns_cancel(struct dns_lookup *l); /* harmless when none is under way */
+void dns_flush(struct dns *d);         /* forgets what it knows */
 
 #endif

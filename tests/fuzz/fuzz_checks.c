@@ -57,18 +57,10 @@ static void zone_ask(uint8_t type, const char *name, struct dns_lookup *l)
     task_post(&services.checks->loop.queue, &r->task);
 }
 
-#define LOOKUP(function, type)                                                                                         \
-    void function(struct dns *d, const char *name, struct dns_lookup *l)                                               \
-    {                                                                                                                  \
-        (void)d;                                                                                                       \
-        zone_ask(type, name, l);                                                                                       \
-    }
-LOOKUP(dns_texts, 'T')
-LOOKUP(dns_addresses, '4')
-LOOKUP(dns_addresses_four, '4')
-LOOKUP(dns_addresses_six, '6')
-LOOKUP(dns_mx, 'M')
-LOOKUP(dns_names, 'P')
+void dns_ask(struct dns *, enum dns_kind kind, const char *name, struct dns_lookup *l)
+{
+    zone_ask(fuzz_zone_type(kind), name, l);
+}
 
 int dns_new(uv_loop_t *loop, const struct dns_config *c, struct dns **d_r, struct err_detail *e)
 {

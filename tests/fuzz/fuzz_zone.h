@@ -34,4 +34,12 @@ static inline void fuzz_zone_find(struct slice zone, uint8_t type, const char *n
     }
 }
 
+/* The type of the records that answer a lookup; 0 for one that no zone answers. */
+static inline uint8_t fuzz_zone_type(enum dns_kind kind)
+{
+    static const uint8_t types[DNS_CNAME + 1] = {
+        [DNS_ADDRESSES] = '4', [DNS_A] = '4', [DNS_AAAA] = '6', [DNS_MX] = 'M', [DNS_TXT] = 'T', [DNS_PTR] = 'P'};
+    return types[kind];
+}
+
 #endif

@@ -82,14 +82,10 @@ REPLACE(void, dns_cancel, struct dns_lookup *l)
     }
 }
 
-// clang-format off
-REPLACE(void, dns_texts, struct dns *d, const char *name, struct dns_lookup *l) { query_begin('T', name, l); }
-REPLACE(void, dns_addresses, struct dns *d, const char *name, struct dns_lookup *l) { query_begin('4', name, l); }
-REPLACE(void, dns_addresses_four, struct dns *d, const char *name, struct dns_lookup *l) { query_begin('4', name, l); }
-REPLACE(void, dns_addresses_six, struct dns *d, const char *name, struct dns_lookup *l) { query_begin('6', name, l); }
-REPLACE(void, dns_mx, struct dns *d, const char *name, struct dns_lookup *l) { query_begin('M', name, l); }
-REPLACE(void, dns_names, struct dns *d, const char *name, struct dns_lookup *l) { query_begin('P', name, l); }
-// clang-format on
+REPLACE(void, dns_ask, struct dns *d, enum dns_kind kind, const char *name, struct dns_lookup *l)
+{
+    query_begin(fuzz_zone_type(kind), name, l);
+}
 
 /* ---- the thread that writes large messages: the main thread waits for it, so that each write is one step ---- */
 

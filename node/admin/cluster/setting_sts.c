@@ -42,7 +42,7 @@ static bool domain_ask(void *arg, const struct store_domain *d)
     struct mx_lookup *mx = arena_alloc(admin_arena(x->call), sizeof *mx);
     *mx = (struct mx_lookup){{.done = mx_compare}, x, arena_str(admin_arena(x->call), d->name)};
     x->pending++;
-    dns_mx(x->dns, mx->domain, &mx->lookup);
+    dns_ask(x->dns, DNS_MX, mx->domain, &mx->lookup);
     return true;
 }
 

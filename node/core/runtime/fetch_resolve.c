@@ -65,7 +65,7 @@ void fetch_resolve(struct fetch_transfer *t)
         fetch_connect(t, "127.0.0.1,[::1]");
     } else {
         t->lookup.done = dns_answered;
-        dns_addresses(f->dns, t->host, &t->lookup);
+        dns_ask(f->dns, DNS_ADDRESSES, t->host, &t->lookup);
     }
 }
 

@@ -31,7 +31,7 @@ static void resolver_test(struct dependencies *d)
         d->resolver_asked_ms = clock_steady_ms();
     dns_flush(d->dns);
     d->lookup.done = resolved;
-    dns_mx(d->dns, ".", &d->lookup);
+    dns_ask(d->dns, DNS_MX, ".", &d->lookup);
 }
 
 /* A silent resolver takes three timeouts to count as down, which is too long to wait for. */

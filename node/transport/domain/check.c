@@ -105,11 +105,10 @@ struct part *part_new(struct domain_check *c, struct domain_finding *f)
     return p;
 }
 
-void part_ask(struct part *p, void (*how)(struct dns *d, const char *name, struct dns_lookup *l), const char *name,
-              part_got *got)
+void part_ask(struct part *p, enum dns_kind kind, const char *name, part_got *got)
 {
     p->lookup.done = got;
-    how(p->check->dns, name, &p->lookup);
+    dns_ask(p->check->dns, kind, name, &p->lookup);
 }
 
 void part_over(struct part *p)
@@ -204,7 +203,7 @@ static void hosts_ask(struct domain_check *c)
     }
     LIST_EACH(it, tmp, &c->parts) {
         struct part *p = container_of(it, struct part, place);
-        part_ask(p, dns_addresses, p->host->name, host_got);
+        part_ask(p, DNS_ADDRESSES, p->host->name, host_got);
     }
     if (c->host_n == 0)
         records_judge(c);

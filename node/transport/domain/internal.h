@@ -99,8 +99,7 @@ bool leads_to_clients(const struct domain_check *c, const struct dns_answer *a);
 
 struct part *part_new(struct domain_check *c, struct domain_finding *f);
 /* Its next question; `got` has the answer. */
-void part_ask(struct part *p, void (*how)(struct dns *d, const char *name, struct dns_lookup *l), const char *name,
-              part_got *got);
+void part_ask(struct part *p, enum dns_kind kind, const char *name, part_got *got);
 void part_over(struct part *p);
 /* The same, with what it found. */
 void part_end(struct part *p, enum finding_state state, const char *format, ...) __attribute__((format(printf, 3, 4)));

@@ -98,7 +98,7 @@ static void dmarc_next(struct part *p)
     char name[DMARC_NAME_MAX + 8];
     const char *of;
     if (dmarc_walk_name(&p->walk, name)) {
-        part_ask(p, dns_texts, name, dmarc_got);
+        part_ask(p, DNS_TXT, name, dmarc_got);
         return;
     }
     const struct dmarc_record *r = dmarc_policy(&p->walk, &of);
@@ -245,7 +245,7 @@ static void service_got(struct dns_lookup *l, const struct dns_answer *a)
         return;
     }
     p->mx[0].name = arena_str(&p->check->records.arena, slice_str(other->host));
-    part_ask(p, dns_addresses, p->mx[0].name, service_address_got);
+    part_ask(p, DNS_ADDRESSES, p->mx[0].name, service_address_got);
 }
 
 static void service_path_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -293,31 +293,31 @@ static void record_judge(struct domain_check *c, const struct domain_record *r)
 {
     static const struct {
         const char *type;
-        void (*ask)(struct dns *d, const char *name, struct dns_lookup *l); /* one question is enough */
-        part_got *got;
+        enum dns_kind ask;
+        part_got *got; /* if one question is enough */
         void (*judge)(struct domain_check *c, struct domain_finding *f);
     } kinds[] = {
-        [RECORD_NOTE] = {"-", NULL, NULL, NULL},
-        [RECORD_MX] = {"MX", NULL, NULL, NULL}, /* mx_judge */
-        [RECORD_SPF] = {"SPF", NULL, NULL, senders_judge},
-        [RECORD_SHARED_SPF] = {"SPF", NULL, NULL, senders_judge},
-        [RECORD_HOST_SPF] = {"EHLO", dns_texts, host_spf_got, NULL},
-        [RECORD_KEY] = {"DKIM", dns_texts, key_got, NULL},
-        [RECORD_DMARC] = {"DMARC", NULL, NULL, dmarc_judge},
-        [RECORD_STS] = {"MTA-STS", dns_texts, sts_got, NULL},
-        [RECORD_STS_HOST] = {"MTA-STS", NULL, NULL, policy_judge},
-        [RECORD_REPORTS] = {"TLS-RPT", dns_texts, reports_got, NULL},
-        [RECORD_SERVICE] = {"SRV", dns_services, service_got, NULL},
-        [RECORD_SERVICE_PATH] = {"TXT", dns_texts, service_path_got, NULL},
-        [RECORD_SETUP] = {"CNAME", dns_addresses, setup_got, NULL},
-        [RECORD_TLSA] = {"TLSA", dns_tlsa, tlsa_got, NULL},
+        [RECORD_NOTE] = {.type = "-"},
+        [RECORD_MX] = {.type = "MX"}, /* mx_judge */
+        [RECORD_SPF] = {.type = "SPF", .judge = senders_judge},
+        [RECORD_SHARED_SPF] = {.type = "SPF", .judge = senders_judge},
+        [RECORD_HOST_SPF] = {"EHLO", DNS_TXT, host_spf_got, NULL},
+        [RECORD_KEY] = {"DKIM", DNS_TXT, key_got, NULL},
+        [RECORD_DMARC] = {.type = "DMARC", .judge = dmarc_judge},
+        [RECORD_STS] = {"MTA-STS", DNS_TXT, sts_got, NULL},
+        [RECORD_STS_HOST] = {.type = "MTA-STS", .judge = policy_judge},
+        [RECORD_REPORTS] = {"TLS-RPT", DNS_TXT, reports_got, NULL},
+        [RECORD_SERVICE] = {"SRV", DNS_SRV, service_got, NULL},
+        [RECORD_SERVICE_PATH] = {"TXT", DNS_TXT, service_path_got, NULL},
+        [RECORD_SETUP] = {"CNAME", DNS_ADDRESSES, setup_got, NULL},
+        [RECORD_TLSA] = {"TLSA", DNS_TLSA, tlsa_got, NULL},
     };
     struct domain_finding *f = finding_new(c, r->name, kinds[r->kind].type, r);
     if (r->kind == RECORD_NOTE)
         finding_set(f, FINDING_NOTE, "%s", r->text);
     else if (kinds[r->kind].judge)
         kinds[r->kind].judge(c, f);
-    else if (kinds[r->kind].ask)
+    else if (kinds[r->kind].got)
         part_ask(part_new(c, f), kinds[r->kind].ask, r->name, kinds[r->kind].got);
 }
 

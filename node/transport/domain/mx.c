@@ -249,7 +249,7 @@ static void address_got(struct dns_lookup *l, const struct dns_answer *a)
 static void mx_next(struct part *p)
 {
     if (p->at < p->mx_n)
-        part_ask(p, dns_addresses, p->mx[p->at].name, address_got);
+        part_ask(p, DNS_ADDRESSES, p->mx[p->at].name, address_got);
     else
         probes_begin(p);
 }
@@ -281,5 +281,5 @@ static void mx_got(struct dns_lookup *l, const struct dns_answer *a)
 
 void mx_judge(struct domain_check *c)
 {
-    part_ask(part_new(c, NULL), dns_mx, c->records.domain, mx_got);
+    part_ask(part_new(c, NULL), DNS_MX, c->records.domain, mx_got);
 }

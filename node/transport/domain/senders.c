@@ -215,7 +215,7 @@ static void spf_go_on(struct part *p)
     }
     p->spf_questions++;
     p->includes |= include && q->wanted == SPF_TXT && strcasecmp(q->name, include) == 0;
-    part_ask(p, spf_asker(q), q->name, spf_got);
+    part_ask(p, spf_dns_kind(q), q->name, spf_got);
 }
 
 static void spf_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -290,7 +290,7 @@ void senders_judge(struct domain_check *c, struct domain_finding *f)
     for (unsigned i = 0; i < c->sender_n; i++)
         is_evaluated |= !c->senders[i].unshared;
     if (c->records.smarthost || !is_evaluated)
-        part_ask(p, dns_texts, f->name, smarthost_spf_got);
+        part_ask(p, DNS_TXT, f->name, smarthost_spf_got);
     else if (c->sender_n)
         sender_next(p);
     else
@@ -357,7 +357,7 @@ static void name_got(struct dns_lookup *l, const struct dns_answer *a)
             wanted_name(p));
     } else {
         p->mx[0].name = arena_str(&p->check->records.arena, slice_str(a->names[chosen]));
-        part_ask(p, strchr(p->finding->name, ':') ? dns_addresses_six : dns_addresses_four, p->mx[0].name, back_got);
+        part_ask(p, strchr(p->finding->name, ':') ? DNS_AAAA : DNS_A, p->mx[0].name, back_got);
     }
 }
 
@@ -369,6 +369,6 @@ void reverse_judge(struct domain_check *c)
             continue;
         struct part *p = part_new(c, finding_new(c, c->senders[i].address, "PTR", NULL));
         p->at = i;
-        part_ask(p, dns_names, name, name_got);
+        part_ask(p, DNS_PTR, name, name_got);
     }
 }

@@ -74,5 +74,5 @@ static void addresses_got(struct dns_lookup *l, const struct dns_answer *a)
 
 void policy_judge(struct domain_check *c, struct domain_finding *f)
 {
-    part_ask(part_new(c, f), dns_addresses, f->name, addresses_got);
+    part_ask(part_new(c, f), DNS_ADDRESSES, f->name, addresses_got);
 }

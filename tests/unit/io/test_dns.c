@@ -257,7 +257,7 @@ static void wait_for(struct server *s, const struct ask *k)
 static const struct dns_answer *ask(struct server *s, struct ask *k, const char *name, bool mx)
 {
     *k = (struct ask){.lookup.done = answered};
-    (mx ? dns_mx : dns_addresses)(s->dns, name, &k->lookup);
+    dns_ask(s->dns, mx ? DNS_MX : DNS_ADDRESSES, name, &k->lookup);
     assert_int_equal(k->done, 0); /* never inside of the call */
     wait_for(s, k);
     return &k->answer;
@@ -304,7 +304,7 @@ static void test_texts(void **state)
     server_open(&s, texts, sizeof texts / sizeof texts[0]);
     for (size_t i = 0; i < 2; i++) {
         k = (struct ask){.lookup.done = answered};
-        dns_texts(s.dns, names[i], &k.lookup);
+        dns_ask(s.dns, DNS_TXT, names[i], &k.lookup);
         wait_for(&s, &k);
         assert_int_equal(k.answer.result, DNS_FOUND);
         assert_int_equal(k.answer.n, 2);
@@ -317,7 +317,7 @@ static void test_texts(void **state)
     } none[] = {{"plain.example", DNS_NO_DATA}, {"no.example", DNS_NO_NAME}, {"broken.example", DNS_TEMPORARY}};
     for (size_t i = 0; i < 3; i++) {
         k = (struct ask){.lookup.done = answered};
-        dns_texts(s.dns, none[i].name, &k.lookup);
+        dns_ask(s.dns, DNS_TXT, none[i].name, &k.lookup);
         wait_for(&s, &k);
         assert_int_equal(k.answer.result, none[i].result);
     }
@@ -332,7 +332,7 @@ static void test_services(void **state)
     struct server s;
     struct ask k = {.lookup.done = answered};
     server_open(&s, services, 2);
-    dns_services(s.dns, "_imaps._tcp.example", &k.lookup);
+    dns_ask(s.dns, DNS_SRV, "_imaps._tcp.example", &k.lookup);
     wait_for(&s, &k);
     assert_int_equal(k.answer.result, DNS_FOUND);
     assert_int_equal(k.answer.n, 1);
@@ -340,7 +340,7 @@ static void test_services(void **state)
     assert_int_equal(k.answer.services[0].port, 993);
     assert_int_equal(k.answer.services[0].priority, 7);
     k = (struct ask){.lookup.done = answered};
-    dns_services(s.dns, "_imap._tcp.example", &k.lookup);
+    dns_ask(s.dns, DNS_SRV, "_imap._tcp.example", &k.lookup);
     wait_for(&s, &k);
     assert_string_equal(k.answer.services[0].host, ""); /* there is none */
     server_close(&s);
@@ -420,27 +420,27 @@ static void test_one_kind(void **state)
     struct server s;
     struct ask k = {.lookup.done = answered};
     server_open(&s, records, 39);
-    dns_addresses_four(s.dns, "many.example", &k.lookup);
+    dns_ask(s.dns, DNS_A, "many.example", &k.lookup);
     wait_for(&s, &k);
     assert_int_equal(k.answer.n, 25);
     assert_string_equal(k.answer.addresses[24], "192.0.2.24");
     k = (struct ask){.lookup.done = answered};
-    dns_addresses_six(s.dns, "many.example", &k.lookup);
+    dns_ask(s.dns, DNS_AAAA, "many.example", &k.lookup);
     wait_for(&s, &k);
     assert_int_equal(k.answer.n, 1);
     assert_string_equal(k.answer.addresses[0], "2001:db8::1");
     k = (struct ask){.lookup.done = answered};
-    dns_addresses_six(s.dns, "four.example", &k.lookup);
+    dns_ask(s.dns, DNS_AAAA, "four.example", &k.lookup);
     wait_for(&s, &k);
     assert_int_equal(k.answer.result, DNS_NO_DATA);
     k = (struct ask){.lookup.done = answered};
-    dns_names(s.dns, "3.2.0.192.in-addr.arpa", &k.lookup);
+    dns_ask(s.dns, DNS_PTR, "3.2.0.192.in-addr.arpa", &k.lookup);
     wait_for(&s, &k);
     assert_int_equal(k.answer.result, DNS_FOUND);
     assert_true(k.answer.n == DNS_HOSTS_MAX && k.answer.more);
     assert_string_equal(k.answer.names[0], "four.example");
     k = (struct ask){.lookup.done = answered};
-    dns_names(s.dns, "4.2.0.192.in-addr.arpa", &k.lookup);
+    dns_ask(s.dns, DNS_PTR, "4.2.0.192.in-addr.arpa", &k.lookup);
     wait_for(&s, &k);
     assert_int_equal(k.answer.result, DNS_NO_NAME);
     server_close(&s);
@@ -467,14 +467,13 @@ static void test_temporary(void **state)
 /* RFC 5321 5.1: the target of a CNAME may be an implicit MX. */
 static void test_alias_without_records(void **state)
 {
-    static void (*const lookups[])(struct dns *, const char *, struct dns_lookup *) = {
-        dns_mx, dns_texts, dns_services, dns_addresses_six, dns_names, dns_tlsa};
+    static const enum dns_kind lookups[] = {DNS_MX, DNS_TXT, DNS_SRV, DNS_AAAA, DNS_PTR, DNS_TLSA};
     struct server s;
     (void)state;
     server_open(&s, zone, sizeof zone / sizeof zone[0]);
     for (size_t i = 0; i < sizeof lookups / sizeof lookups[0]; i++) {
         struct ask k = {.lookup.done = answered};
-        lookups[i](s.dns, "www.example", &k.lookup);
+        dns_ask(s.dns, lookups[i], "www.example", &k.lookup);
         wait_for(&s, &k);
         assert_int_equal(k.answer.result, DNS_NO_DATA);
     }
@@ -512,7 +511,8 @@ static void test_abandoned(void **state)
         char name[32];
         snprintf(name, sizeof name, "n%u.example", i);
         all[i].lookup.done = answered;
-        (i % 10 ? dns_mx : dns_addresses)(s.dns, name, &all[i].lookup); /* the second query of these is still open */
+        dns_ask(s.dns, i % 10 ? DNS_MX : DNS_ADDRESSES, name,
+                &all[i].lookup); /* the second query of these is still open */
     }
     for (unsigned i = 0; i < QUERIES; i++) {
         wait_for(&s, &all[i]);
@@ -537,7 +537,7 @@ static void test_not_a_host_name(void **state)
     assert_int_equal(ask(&s, &k, "[192.0.2.1].\\\xc3\xbc.example.", true)->result, DNS_NO_NAME);
     assert_int_equal(s.asked, 4);
     k = (struct ask){.lookup.done = answered};
-    dns_addresses(s.dns, "a+b.silent.example", &k.lookup); /* still open at the end */
+    dns_ask(s.dns, DNS_ADDRESSES, "a+b.silent.example", &k.lookup); /* still open at the end */
     server_close(&s);
     assert_int_equal(k.done, 0);
 }
@@ -615,7 +615,7 @@ static void test_shared_and_canceled(void **state)
     server_open(&s, zone, sizeof zone / sizeof zone[0]);
     for (int i = 0; i < 4; i++) {
         k[i] = (struct ask){.lookup.done = answered};
-        dns_mx(s.dns, "example.com", &k[i].lookup);
+        dns_ask(s.dns, DNS_MX, "example.com", &k[i].lookup);
     }
     dns_cancel(&k[0].lookup);
     dns_cancel(&k[0].lookup);
@@ -629,7 +629,7 @@ static void test_shared_and_canceled(void **state)
     assert_int_equal(s.asked, 2);
     /* And one that is under way when it all ends. */
     k[1] = (struct ask){.lookup.done = answered};
-    dns_addresses(s.dns, "silent.example", &k[1].lookup);
+    dns_ask(s.dns, DNS_ADDRESSES, "silent.example", &k[1].lookup);
     server_close(&s);
     assert_int_equal(k[1].done, 0);
 }
@@ -707,7 +707,7 @@ static void test_tlsa(void **state)
     server_open(&s, records, sizeof records / sizeof records[0]);
     for (size_t i = 0; i < 2; i++) {
         k = (struct ask){.lookup.done = answered};
-        dns_tlsa(s.dns, names[i], &k.lookup);
+        dns_ask(s.dns, DNS_TLSA, names[i], &k.lookup);
         wait_for(&s, &k);
         struct slice left = slice_make(k.answer.texts, k.answer.texts_n), r;
         assert_true(k.answer.result == DNS_FOUND && k.answer.secure && k.answer.n == 2);
@@ -717,7 +717,7 @@ static void test_tlsa(void **state)
     }
     for (size_t i = 0; i < 3; i++) {
         k = (struct ask){.lookup.done = answered};
-        dns_tlsa(s.dns, none[i].name, &k.lookup);
+        dns_ask(s.dns, DNS_TLSA, none[i].name, &k.lookup);
         wait_for(&s, &k);
         assert_int_equal(k.answer.result, none[i].result);
     }

@@ -118,32 +118,11 @@ void dns_cancel(struct dns_lookup *l)
     l->pending = false;
 }
 
-void dns_texts(struct dns *d, const char *name, struct dns_lookup *l)
+void dns_ask(struct dns *d, enum dns_kind kind, const char *name, struct dns_lookup *l)
 {
+    if (kind == DNS_ADDRESSES)
+        fail_msg("unexpected address lookup of %s", name);
     ask(d, name, l);
-}
-/* The HTTP client refers to this function. Without it, the real resolver would be linked beside this one. */
-void dns_addresses(struct dns *d, const char *host, struct dns_lookup *l)
-{
-    (void)d;
-    (void)l;
-    fail_msg("unexpected address lookup of %s", host);
-}
-void dns_addresses_four(struct dns *d, const char *host, struct dns_lookup *l)
-{
-    ask(d, host, l);
-}
-void dns_addresses_six(struct dns *d, const char *host, struct dns_lookup *l)
-{
-    ask(d, host, l);
-}
-void dns_mx(struct dns *d, const char *domain, struct dns_lookup *l)
-{
-    ask(d, domain, l);
-}
-void dns_names(struct dns *d, const char *reverse, struct dns_lookup *l)
-{
-    ask(d, reverse, l);
 }
 
 /* ---- a node's services, as far as checks need them ---- */

@@ -201,7 +201,7 @@ static int server_find(struct acme_client *c, struct err_detail *e)
     }
     c->done = false;
     c->lookup.done = found;
-    dns_addresses(c->dns, c->host, &c->lookup);
+    dns_ask(c->dns, DNS_ADDRESSES, c->host, &c->lookup);
     int r = turn(c, 0);
     dns_cancel(&c->lookup);
     return r || c->address_n ? r : err_set(e, ERR_UNAVAILABLE, "DNS lookup of %s failed (%s)", c->host, c->why);

@@ -39,7 +39,7 @@ static void failed(struct run *r)
     if (r->dmarc == DMARC_NONE)
         r->dmarc = DMARC_FAIL;
     if (!own && r->policy->names_missing)
-        run_ask(r, &r->asks[1], dns_texts, r->author, existence_got);
+        run_ask(r, &r->asks[1], DNS_TXT, r->author, existence_got);
     else
         run_part_end(r);
 }
@@ -65,7 +65,7 @@ static void other_on(struct run *r)
 {
     char name[DMARC_NAME_MAX + 8];
     if (dmarc_walk_name(&r->other, name)) {
-        run_ask(r, &r->asks[1], dns_texts, name, other_walked);
+        run_ask(r, &r->asks[1], DNS_TXT, name, other_walked);
         return;
     }
     if (r->other.unknown)
@@ -154,5 +154,5 @@ void step_doubt(struct run *r)
     random_bytes(&label, sizeof label);
     snprintf(name, sizeof name, "%08x._dmarc.%s", label, r->policy_of);
     run_part_begin(r);
-    run_ask(r, &r->asks[1], dns_texts, name, probe_got);
+    run_ask(r, &r->asks[1], DNS_TXT, name, probe_got);
 }

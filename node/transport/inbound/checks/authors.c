@@ -77,7 +77,7 @@ static void walk_on(struct run *r)
 {
     char name[DMARC_NAME_MAX + 8];
     if (dmarc_walk_name(&r->walk, name))
-        run_ask(r, &r->asks[1], dns_texts, name, walked);
+        run_ask(r, &r->asks[1], DNS_TXT, name, walked);
     else
         run_part_end(r);
 }

@@ -69,7 +69,7 @@ void run_part_end(struct run *r)
     run_part_end(r);
 }
 
-void run_ask(struct run *r, struct ask *q, asker *how, const char *name,
+void run_ask(struct run *r, struct ask *q, enum dns_kind kind, const char *name,
              void (*got)(struct ask *q, const struct dns_answer *a))
 {
     q->run = r;
@@ -78,7 +78,7 @@ void run_ask(struct run *r, struct ask *q, asker *how, const char *name,
     if (r->late)
         got(q, &silence);
     else
-        how(r->all->dns, name, &q->lookup);
+        dns_ask(r->all->dns, kind, name, &q->lookup);
 }
 
 static void answered(struct dns_lookup *l, const struct dns_answer *a)

@@ -91,7 +91,7 @@ static void name_got(struct ask *q, const struct dns_answer *a)
         return;
     }
     r->client_name = arena_str(&r->arena, slice_str(a->names[0]));
-    run_ask(r, q, strchr(r->check->client, ':') ? dns_addresses_six : dns_addresses_four, r->client_name, back_got);
+    run_ask(r, q, strchr(r->check->client, ':') ? DNS_AAAA : DNS_A, r->client_name, back_got);
 }
 
 void companion_begin(struct run *r)
@@ -100,7 +100,7 @@ void companion_begin(struct run *r)
     r->client_name = "";
     run_part_begin(r);
     if (dns_reverse(r->check->client, name))
-        run_ask(r, &r->asks[REVERSE_ASK], dns_names, name, name_got);
+        run_ask(r, &r->asks[REVERSE_ASK], DNS_PTR, name, name_got);
     else
         companion_ask(r);
 }

@@ -149,7 +149,7 @@ void step_decide_outgoing(struct run *r);
 void run_part_begin(struct run *r);
 void run_part_end(struct run *r);
 /* The answer may come inside of the call when the run is late. */
-void run_ask(struct run *r, struct ask *q, asker *how, const char *name,
+void run_ask(struct run *r, struct ask *q, enum dns_kind kind, const char *name,
              void (*got)(struct ask *q, const struct dns_answer *a));
 
 /* What step_ask is made of. */

@@ -84,7 +84,7 @@ static void words_got(struct ask *q, const struct dns_answer *a)
 
 static void words_ask(struct run *r, struct ask *q)
 {
-    run_ask(r, q, dns_texts, listing_of(r, q)->name, words_got);
+    run_ask(r, q, DNS_TXT, listing_of(r, q)->name, words_got);
 }
 
 static void proof_got(struct ask *q, const struct dns_answer *a)
@@ -126,7 +126,7 @@ static void address_got(struct ask *q, const struct dns_answer *a)
         words_ask(r, q);
     } else {
         snprintf(name, sizeof name, "1.0.0.127.%s", l->zone); /* RFC 5782 5: never listed */
-        run_ask(r, q, dns_addresses_four, name, proof_got);
+        run_ask(r, q, DNS_A, name, proof_got);
     }
 }
 
@@ -143,7 +143,7 @@ static void list_begin(struct run *r, unsigned i, struct slice zone, const char 
         return;
     snprintf(g->name, sizeof g->name, "%s%s", reverse, l->zone);
     run_part_begin(r);
-    run_ask(r, &r->asks[LIST_ASKS + i], dns_addresses_four, g->name, address_got);
+    run_ask(r, &r->asks[LIST_ASKS + i], DNS_A, g->name, address_got);
 }
 
 void lists_begin(struct run *r)

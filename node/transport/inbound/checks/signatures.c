@@ -48,7 +48,7 @@ void signatures_begin(struct run *r)
         if (s->broken != DKIM_PASS)
             continue;
         run_part_begin(r);
-        run_ask(r, &r->signed_by[i].ask, dns_texts, s->key_name, key_got);
+        run_ask(r, &r->signed_by[i].ask, DNS_TXT, s->key_name, key_got);
     }
 }
 

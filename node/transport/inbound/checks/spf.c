@@ -15,7 +15,7 @@ static void go_on(struct run *r)
 {
     const struct spf_question *q = spf_question(r->spf);
     if (q) {
-        run_ask(r, &r->asks[0], spf_asker(q), q->name, answered);
+        run_ask(r, &r->asks[0], spf_dns_kind(q), q->name, answered);
         return;
     }
     r->spf_result = spf_result(r->spf);

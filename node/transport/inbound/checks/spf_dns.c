@@ -2,14 +2,11 @@
 
 enum { ITEMS_MAX = 256 };
 
-asker *spf_asker(const struct spf_question *q)
+enum dns_kind spf_dns_kind(const struct spf_question *q)
 {
-    static asker *const askers[] = {[SPF_TXT] = dns_texts,
-                                    [SPF_A] = dns_addresses_four,
-                                    [SPF_AAAA] = dns_addresses_six,
-                                    [SPF_MX] = dns_mx,
-                                    [SPF_PTR] = dns_names};
-    return askers[q->wanted];
+    static const enum dns_kind kinds[] = {
+        [SPF_TXT] = DNS_TXT, [SPF_A] = DNS_A, [SPF_AAAA] = DNS_AAAA, [SPF_MX] = DNS_MX, [SPF_PTR] = DNS_PTR};
+    return kinds[q->wanted];
 }
 
 static const char *item(enum spf_wanted wanted, const struct dns_answer *a, unsigned i, const char *text)

@@ -5,8 +5,7 @@
 #include "io/dns.h"
 #include "protocol/spf/spf.h"
 
-typedef void asker(struct dns *d, const char *name, struct dns_lookup *l);
-asker *spf_asker(const struct spf_question *q);
+enum dns_kind spf_dns_kind(const struct spf_question *q);
 /* To the question that is open. */
 void spf_take(struct spf *s, const struct dns_answer *a);
 

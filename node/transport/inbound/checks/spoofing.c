@@ -206,7 +206,7 @@ static void old_server_exempt(struct run *r, const char *host)
     struct inside_address address;
     if (!inside_parse(host, &address)) {
         run_part_begin(r);
-        run_ask(r, &r->asks[1], dns_addresses, arena_str(&r->arena, slice_str(host)), old_server_got);
+        run_ask(r, &r->asks[1], DNS_ADDRESSES, arena_str(&r->arena, slice_str(host)), old_server_got);
     } else if (setting_networks_have(slice_str(host), r->check->client)) {
         r->spoofing = CHECK_TAKE;
     }

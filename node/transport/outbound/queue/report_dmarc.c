@@ -118,7 +118,7 @@ typedef void dns_handler(struct dns_lookup *l, const struct dns_answer *a);
 static void query(struct dmarc_sender *s, const char *name, dns_handler *done)
 {
     s->lookup.done = done;
-    dns_texts(s->day.all->deliveries->dns, name, &s->lookup);
+    dns_ask(s->day.all->deliveries->dns, DNS_TXT, name, &s->lookup);
 }
 
 /* NULL: the caller must not continue, because the day is given up or the domain is postponed. */

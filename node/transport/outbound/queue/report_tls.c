@@ -153,7 +153,7 @@ static void domain_send(struct report_day *day)
     tls_report_identify(&d->report);
     snprintf(name, sizeof name, "_smtp._tls.%s", day->domain);
     d->lookup.done = record_got;
-    dns_texts(day->all->deliveries->dns, name, &d->lookup);
+    dns_ask(day->all->deliveries->dns, DNS_TXT, name, &d->lookup);
 }
 
 static struct report_day *sender_new(void)

@@ -171,7 +171,7 @@ static void kind_next(struct rotation *r)
     }
     struct slice selector = newest(&keys, r->kind)->selector;
     snprintf(name, sizeof name, "%.*s._domainkey.%s", (int)selector.n, (const char *)selector.p, r->domain);
-    dns_texts(r->dns, name, &r->lookup);
+    dns_ask(r->dns, DNS_TXT, name, &r->lookup);
 }
 
 /* ---- whose are old? ---- */

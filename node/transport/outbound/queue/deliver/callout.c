@@ -246,7 +246,7 @@ static void probe_resolve(struct probe *p)
     unsigned n = route_host(p->all->ground->plan.settings.routes, slice_str(host), &listed);
     if (n == 0 && !route_is_address(slice_str(host))) {
         p->lookup.done = addresses_got;
-        dns_addresses(p->all->dns, host, &p->lookup);
+        dns_ask(p->all->dns, DNS_ADDRESSES, host, &p->lookup);
         return;
     }
     for (unsigned i = 0; i < n; i++)

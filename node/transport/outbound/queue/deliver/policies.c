@@ -185,7 +185,7 @@ void policy_ask(struct policies *all, const char *domain, struct policy_lookup *
     d->busy = true;
     snprintf(name, sizeof name, "_mta-sts.%.*s", DNS_NAME_MAX, domain);
     d->lookup.done = record_got;
-    dns_texts(all->dns, name, &d->lookup);
+    dns_ask(all->dns, DNS_TXT, name, &d->lookup);
 }
 
 void policy_cancel(struct policy_lookup *l)

@@ -166,7 +166,7 @@ static void key_next(struct signing *s)
         if (s->chosen[k->kind] || s->wanted == (k->kind == SIGN_RSA ? ROUTE_DKIM_ED25519 : ROUTE_DKIM_RSA))
             continue;
         snprintf(name, sizeof name, "%.*s._domainkey.%s", (int)k->selector.n, (const char *)k->selector.p, s->domain);
-        dns_texts(s->dns, name, &s->lookup);
+        dns_ask(s->dns, DNS_TXT, name, &s->lookup);
         return;
     }
     if (s->chosen[SIGN_RSA] || s->chosen[SIGN_ED25519])

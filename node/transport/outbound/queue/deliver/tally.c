@@ -88,7 +88,7 @@ static struct domain *domain_get(struct tally *t, const char *name)
     t->asked_n++;
     d->lookup.done = record_got;
     snprintf(asked, sizeof asked, "_smtp._tls.%s", name);
-    dns_texts(t->dns, asked, &d->lookup);
+    dns_ask(t->dns, DNS_TXT, asked, &d->lookup);
     return d;
 }
 

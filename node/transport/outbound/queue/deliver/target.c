@@ -239,7 +239,7 @@ static void tlsa_ask(struct target *t, const char *base)
     t->known_as = base;
     snprintf(name, sizeof name, "_%u._tcp.%s", port_of(t), base);
     t->lookup.done = tlsa_got;
-    dns_tlsa(t->dns, name, &t->lookup);
+    dns_ask(t->dns, DNS_TLSA, name, &t->lookup);
 }
 
 static void alias_got(struct dns_lookup *l, const struct dns_answer *a)
@@ -262,7 +262,7 @@ static void dane_begin(struct target *t, const struct dns_answer *a)
         tlsa_ask(t, is_alias ? arena_str(&t->attempt->arena, slice_str(a->owner)) : host);
     } else if (is_alias) {
         t->lookup.done = alias_got;
-        dns_alias(t->dns, host, &t->lookup);
+        dns_ask(t->dns, DNS_CNAME, host, &t->lookup);
     } else {
         policy_apply(t);
     }
@@ -347,7 +347,7 @@ static void host_use(struct target *t)
         addresses_got(&t->lookup, &a);
     } else {
         t->lookup.done = addresses_got;
-        dns_addresses(t->dns, h->name, &t->lookup);
+        dns_ask(t->dns, DNS_ADDRESSES, h->name, &t->lookup);
     }
 }
 
@@ -527,7 +527,7 @@ static void hosts_find(struct target *t)
         t->secure = true; /* an operator says so */
     } else {
         t->lookup.done = mx_got;
-        dns_mx(t->dns, name, &t->lookup);
+        dns_ask(t->dns, DNS_MX, name, &t->lookup);
         return;
     }
     target_next(t);

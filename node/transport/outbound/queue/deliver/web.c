@@ -46,7 +46,7 @@ void web_ask(struct web *w, struct ground *g, struct dns *dns, struct fetch_clie
     w->fetch.trust = tls;
     w->fetch.certificate_rejected = false; /* the lookup may fail before any request */
     w->lookup.done = addresses_got;
-    dns_addresses(dns, w->host, &w->lookup);
+    dns_ask(dns, DNS_ADDRESSES, w->host, &w->lookup);
 }
 
 void web_cancel(struct web *w)
