@@ -156,21 +156,17 @@ void client_mail_command(struct smtp_client *c)
         buf_append_str(&c->out, m->eight ? " BODY=8BITMIME" : "");
     if (t->utf8)
         buf_append_str(&c->out, " SMTPUTF8");
-    if (c->offers.dsn && (m->ret_full || m->ret_headers))
-        buf_append_str(&c->out, m->ret_full ? " RET=FULL" : " RET=HDRS");
-    if (c->offers.dsn && m->envid.n > 0) {
-        buf_append_str(&c->out, " ENVID=");
-        smtp_xtext_write(m->envid, &c->out);
-    }
+    if (c->offers.dsn)
+        smtp_mail_dsn_write(m->ret_full, m->ret_headers, m->envid, &c->out);
     if (c->offers.origin && m->origin)
         smtp_origin_write(m->origin, &c->out);
     buf_append_str(&c->out, "\r\n");
 }
 
 /* RFC 3461 5.2.1: what NOTIFY is sent on for has an original address, too. */
-static void orcpt_write(struct smtp_client *c, const struct smtp_client_recipient *r)
+static void dsn_params_write(struct smtp_client *c, const struct smtp_client_recipient *r)
 {
-    struct buf plain = {0}, value = {0};
+    struct buf plain = {0};
 
     if (r->orcpt.n > 0) {
         buf_append_slice(&plain, r->orcpt);
@@ -178,12 +174,8 @@ static void orcpt_write(struct smtp_client *c, const struct smtp_client_recipien
         buf_append_str(&plain, idn_is_ascii(r->address) ? "rfc822;" : "utf-8;");
         buf_append_slice(&plain, r->address);
     }
-    if (smtp_orcpt_write(buf_slice(&plain), c->mail.utf8, &value)) {
-        buf_append_str(&c->out, " ORCPT=");
-        buf_append_slice(&c->out, buf_slice(&value));
-    }
+    smtp_rcpt_dsn_write(r->notify, buf_slice(&plain), c->mail.utf8, &c->out);
     buf_close(&plain);
-    buf_close(&value);
 }
 
 void client_rcpt_command(struct smtp_client *c, size_t at)
@@ -193,12 +185,7 @@ void client_rcpt_command(struct smtp_client *c, size_t at)
     buf_append_str(&c->out, "RCPT TO:<");
     address_write(c, r->address, &c->out);
     buf_append_str(&c->out, ">");
-    if (c->offers.dsn) {
-        if (r->notify != 0) {
-            buf_append_str(&c->out, " NOTIFY=");
-            smtp_notify_write(r->notify, &c->out);
-        }
-        orcpt_write(c, r);
-    }
+    if (c->offers.dsn)
+        dsn_params_write(c, r);
     buf_append_str(&c->out, "\r\n");
 }

@@ -155,23 +155,9 @@ static void mail_write(const struct smtp *m, struct buf *out)
                params->binary ? " BODY=BINARYMIME" : "");
     if (params->size > 0)
         buf_printf(out, " SIZE=%llu", (unsigned long long)params->size);
-    if (params->relay && (params->ret_full || params->ret_headers))
-        buf_append_str(out, params->ret_full ? " RET=FULL" : " RET=HDRS");
-    if (params->relay && params->envid.n > 0) {
-        buf_append_str(out, " ENVID=");
-        smtp_xtext_write(params->envid, out);
-    }
+    if (params->relay)
+        smtp_mail_dsn_write(params->ret_full, params->ret_headers, params->envid, out);
     buf_append_str(out, params->relay ? " XRELAY\r\n" : "\r\n");
-}
-
-static void orcpt_write(const struct smtp_rcpt_params *params, struct buf *out)
-{
-    struct buf value = {0};
-    if (smtp_orcpt_write(slice_make(params->orcpt, params->orcpt_n), true, &value)) {
-        buf_append_str(out, " ORCPT=");
-        buf_append_slice(out, buf_slice(&value));
-    }
-    buf_close(&value);
 }
 
 static void rcpt_send(struct smtp *m, uint64_t cluster)
@@ -190,12 +176,9 @@ static void rcpt_send(struct smtp *m, uint64_t cluster)
         p->ignored++;
     }
     buf_printf(&lines, "RCPT TO:<%s>", p->candidate.path.address);
-    if (p->candidate.params.notify) {
-        buf_append_str(&lines, " NOTIFY=");
-        smtp_notify_write(p->candidate.params.notify, &lines);
-    }
-    if (smtp_is_relayed(m) && p->candidate.params.orcpt_n > 0)
-        orcpt_write(&p->candidate.params, &lines);
+    const struct smtp_rcpt_params *params = &p->candidate.params;
+    smtp_rcpt_dsn_write(params->notify, slice_make(params->orcpt, smtp_is_relayed(m) ? params->orcpt_n : 0), true,
+                        &lines);
     buf_append_str(&lines, "\r\n");
     lines_send(p, &lines);
     replies_await(m, p->has_mail ? 1 : 2, COMMAND_MS, rcpt_answered);

@@ -103,12 +103,7 @@ bool smtp_submit_sender(struct smtp_submit *s)
     buf_append_str(&line, "MAIL FROM:<");
     buf_append_slice(&line, mail->sender);
     buf_printf(&line, ">%s%s", mail->utf8 ? " SMTPUTF8" : "", mail->binary ? " BODY=BINARYMIME" : "");
-    if (mail->ret_full || mail->ret_headers)
-        buf_append_str(&line, mail->ret_full ? " RET=FULL" : " RET=HDRS");
-    if (mail->envid.n > 0) {
-        buf_append_str(&line, " ENVID=");
-        smtp_xtext_write(mail->envid, &line);
-    }
+    smtp_mail_dsn_write(mail->ret_full, mail->ret_headers, mail->envid, &line);
     if (command_run(s, &line))
         return true;
     s->refusal = !smtp_may_send(m) || smtp_sender_suspended(m, mail->sender) ? SUBMIT_SUSPENDED : SUBMIT_SENDER;
@@ -121,14 +116,7 @@ bool smtp_submit_recipient(struct smtp_submit *s, struct smtp_client_recipient *
     buf_append_str(&line, "RCPT TO:<");
     buf_append_slice(&line, r->address);
     buf_append_byte(&line, '>');
-    if (r->notify) {
-        buf_append_str(&line, " NOTIFY=");
-        smtp_notify_write(r->notify, &line);
-    }
-    size_t without_orcpt = buf_len(&line);
-    buf_append_str(&line, " ORCPT=");
-    if (r->orcpt.n == 0 || !smtp_orcpt_write(r->orcpt, true, &line))
-        buf_truncate(&line, without_orcpt);
+    smtp_rcpt_dsn_write(r->notify, r->orcpt, true, &line);
     smtp_of(s->session)->refused = 0; /* the client is told of all invalid recipients at once */
     bool is_accepted = command_run(s, &line);
     r->outcome = s->outcome;

@@ -4,16 +4,17 @@
 #include "base/hash.h"
 #include "base/utf8.h"
 
+static const char *const notify_names[] = {"NEVER", "SUCCESS", "FAILURE", "DELAY"}; /* by bit of enum smtp_notify */
+
 int smtp_notify_parse(struct slice value, uint32_t *notify_r)
 {
-    static const char *const names[] = {"NEVER", "SUCCESS", "FAILURE", "DELAY"};
     uint32_t notify = 0;
 
     for (;;) {
         struct slice word = slice_first(value, slice_find(value, ','));
         uint32_t bit = 0;
         for (uint32_t i = 0; i < 4; i++)
-            if (slice_ieq(word, slice_str(names[i])))
+            if (slice_ieq(word, slice_str(notify_names[i])))
                 bit = 1u << i;
         if (bit == 0 && word.n > 0)
             return ERR_INVALID;
@@ -32,20 +33,13 @@ void smtp_notify_write(uint32_t notify, struct buf *out)
 {
     const char *comma = "";
 
-    if (notify & SMTP_NOTIFY_NEVER) {
-        buf_append_str(out, "NEVER");
-        return;
-    }
-    if (notify & SMTP_NOTIFY_SUCCESS) {
-        buf_append_str(out, "SUCCESS");
-        comma = ",";
-    }
-    if (notify & SMTP_NOTIFY_FAILURE) {
-        buf_printf(out, "%sFAILURE", comma);
-        comma = ",";
-    }
-    if (notify & SMTP_NOTIFY_DELAY)
-        buf_printf(out, "%sDELAY", comma);
+    if (notify & SMTP_NOTIFY_NEVER)
+        notify = SMTP_NOTIFY_NEVER;
+    for (uint32_t i = 0; i < 4; i++)
+        if (notify & 1u << i) {
+            buf_printf(out, "%s%s", comma, notify_names[i]);
+            comma = ",";
+        }
 }
 
 /* ---- xtext = *( xchar / "+" 2HEXDIG ); lower-case digits and an unencoded "=" are accepted too ---- */
@@ -253,4 +247,26 @@ bool smtp_orcpt_write(struct slice plain, bool utf8, struct buf *out)
     else
         smtp_xtext_write(address, out);
     return true;
+}
+
+void smtp_mail_dsn_write(bool ret_full, bool ret_headers, struct slice envid, struct buf *out)
+{
+    if (ret_full || ret_headers)
+        buf_append_str(out, ret_full ? " RET=FULL" : " RET=HDRS");
+    if (envid.n > 0) {
+        buf_append_str(out, " ENVID=");
+        smtp_xtext_write(envid, out);
+    }
+}
+
+void smtp_rcpt_dsn_write(uint32_t notify, struct slice orcpt, bool utf8, struct buf *out)
+{
+    if (notify != 0) {
+        buf_append_str(out, " NOTIFY=");
+        smtp_notify_write(notify, out);
+    }
+    size_t without_orcpt = buf_len(out);
+    buf_append_str(out, " ORCPT=");
+    if (!smtp_orcpt_write(orcpt, utf8, out))
+        buf_truncate(out, without_orcpt);
 }

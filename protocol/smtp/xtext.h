@@ -29,5 +29,8 @@ int smtp_orcpt_parse(struct slice value, struct buf *out);
 void smtp_xtext_write(struct slice plain, struct buf *out);
 /* From its plain form; utf8: raw UTF-8 may be sent. false, and nothing is written: it is none. */
 bool smtp_orcpt_write(struct slice plain, bool utf8, struct buf *out);
+/* Append those parameters of MAIL or RCPT that are set, each after a space. envid and orcpt are in their plain form. */
+void smtp_mail_dsn_write(bool ret_full, bool ret_headers, struct slice envid, struct buf *out);
+void smtp_rcpt_dsn_write(uint32_t notify, struct slice orcpt, bool utf8, struct buf *out);
 
 #endif
