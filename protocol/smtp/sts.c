@@ -11,30 +11,30 @@ static bool is_id(struct slice s)
     return s.n > 0 && s.n <= STS_ID_MAX;
 }
 
-/* "v=STSv1; id=20160831085700Z; …" */
-static struct slice id_of(struct slice record)
+struct slice sts_record_field(const char *texts, unsigned n, const char *version, const char *name)
 {
-    split_next(&record, ';');
-    while (record.n) {
-        struct slice value = slice_trim(split_next(&record, ';')), name = slice_trim(split_next(&value, '='));
-        if (slice_eq(name, SLICE_LITERAL("id")))
-            return is_id(slice_trim(value)) ? slice_trim(value) : (struct slice){0};
+    struct slice fields = {0};
+    unsigned records = 0;
+    for (; n; n--, texts += strlen(texts) + 1) {
+        struct slice rest = slice_str(texts);
+        if (!slice_eq(slice_trim(split_next(&rest, ';')), slice_str(version)))
+            continue;
+        records++;
+        fields = rest;
+    }
+    while (records == 1 && fields.n) {
+        struct slice value = split_next(&fields, ';');
+        if (slice_eq(slice_trim(split_next(&value, '=')), slice_str(name)))
+            return slice_trim(value);
     }
     return (struct slice){0};
 }
 
+/* "v=STSv1; id=20160831085700Z; …" */
 struct slice sts_id(const char *texts, unsigned n)
 {
-    struct slice found = {0};
-    unsigned records = 0;
-    for (; n; n--, texts += strlen(texts) + 1) {
-        struct slice record = slice_str(texts), rest = record;
-        if (!slice_eq(slice_trim(split_next(&rest, ';')), SLICE_LITERAL("v=STSv1")))
-            continue;
-        records++;
-        found = id_of(record);
-    }
-    return records == 1 ? found : (struct slice){0};
+    struct slice id = sts_record_field(texts, n, "v=STSv1", "id");
+    return is_id(id) ? id : (struct slice){0};
 }
 
 /* "name: value"; lines end in CRLF or LF. */

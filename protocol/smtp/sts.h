@@ -11,6 +11,8 @@ enum {
     STS_AGE_MAX_S = 365 * 24 * 3600, /* more is this */
 };
 
+/* The first field of that name in the TXT record that begins with `version`. Empty unless there is exactly one such record. */
+struct slice sts_record_field(const char *texts, unsigned n, const char *version, const char *name);
 /* The id in the one TXT record of "_mta-sts.DOMAIN" that there may be (3.1). texts: n records, a NUL after each. Empty:
  * there is none, or more than one. */
 struct slice sts_id(const char *texts, unsigned n);

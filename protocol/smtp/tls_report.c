@@ -5,6 +5,7 @@
 #include "base/percent.h"
 #include "base/split.h"
 #include "base/utc.h"
+#include "protocol/smtp/sts.h"
 #include "protocol/smtp/trace.h"
 
 #include <ctype.h>
@@ -21,34 +22,14 @@ static struct slice until(struct slice *rest, uint8_t end)
     return slice_trim(split_next(rest, end));
 }
 
-static unsigned record_read(struct slice record, struct slice uris_r[TLS_REPORT_URIS_MAX])
-{
-    unsigned n = 0;
-    while (record.n) {
-        struct slice value = until(&record, ';'), name = until(&value, '=');
-        if (!slice_eq(name, SLICE_LITERAL("rua")))
-            continue;
-        while (value.n && n < TLS_REPORT_URIS_MAX) {
-            uris_r[n] = until(&value, ',');
-            n += uris_r[n].n > 0;
-        }
-        break;
-    }
-    return n;
-}
-
 unsigned tls_report_uris(const char *texts, unsigned n, struct slice uris_r[TLS_REPORT_URIS_MAX])
 {
-    struct slice found = {0};
-    unsigned records = 0;
-    for (; n; n--, texts += strlen(texts) + 1) {
-        struct slice rest = slice_str(texts);
-        if (!slice_eq(until(&rest, ';'), SLICE_LITERAL("v=TLSRPTv1")))
-            continue;
-        records++;
-        found = rest;
+    unsigned found = 0;
+    for (struct slice rua = sts_record_field(texts, n, "v=TLSRPTv1", "rua"); rua.n && found < TLS_REPORT_URIS_MAX;) {
+        uris_r[found] = until(&rua, ',');
+        found += uris_r[found].n > 0;
     }
-    return records == 1 ? record_read(found, uris_r) : 0;
+    return found;
 }
 
 bool tls_report_mailbox(struct slice uri, struct buf *out)
