@@ -1,5 +1,6 @@
 #include "protocol/smtp/path.h"
 
+#include "base/domain_part.h"
 #include "base/err.h"
 #include "base/utf8.h"
 #include "protocol/mime/quote.h"
@@ -261,10 +262,8 @@ int smtp_params_parse(struct slice in, struct smtp_param *params, size_t max, si
 
 bool smtp_address_same(struct slice a, struct slice b)
 {
-    size_t at = a.n;
+    size_t at = a.n - domain_part_or_all(a).n;
 
-    while (at > 0 && a.p[at - 1] != '@')
-        at--;
     return a.n == b.n && slice_eq(slice_first(a, at), slice_first(b, at)) &&
            slice_ieq(slice_from(a, at), slice_from(b, at));
 }

@@ -2,6 +2,7 @@
  * the SMTP port too. Any other transaction on that port is ordinary inbound mail, whoever the client is. The cluster that has
  * the sender's domain decides and sends: see proxy.c, and XRELAY in link.h. */
 #include "protocol/backend_paired.h"
+#include "base/domain_part.h"
 #include "protocol/smtp/internal.h"
 #include "protocol/smtp/link.h"
 
@@ -63,10 +64,8 @@ bool smtp_relay_begin(struct smtp *m)
 
 bool smtp_address_routes(struct slice address)
 {
-    size_t at = address.n;
+    size_t at = address.n - domain_part_or_all(address).n;
 
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
     struct slice local = slice_first(address, at > 0 ? at - 1 : 0);
     return slice_find(local, '%') < local.n || slice_find(local, '!') < local.n || slice_find(local, '@') < local.n;
 }

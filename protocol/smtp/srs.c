@@ -1,5 +1,6 @@
 #include "protocol/smtp/srs.h"
 
+#include "base/domain_part.h"
 #include "base/err.h"
 #include "protocol/mime/compose.h"
 
@@ -45,19 +46,16 @@ static bool is_plain(struct slice local)
     return local.n > 0;
 }
 
-static size_t domain_at(struct slice address)
+static struct slice local_part(struct slice address)
 {
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
-    return at;
+    size_t at = address.n - domain_part_or_all(address).n;
+    return slice_first(address, at ? at - 1 : 0);
 }
 
 bool srs_write(struct slice sender, struct slice domain, struct slice secret, int64_t now_ms, char out[SRS_ADDRESS_MAX])
 {
     char rest[SRS_LOCAL_MAX + 1], day[DAY + 1] = "", hash[HASH + 1] = "";
-    size_t at = domain_at(sender);
-    struct slice from = slice_from(sender, at), local = slice_first(sender, at ? at - 1 : 0);
+    struct slice from = domain_part_or_all(sender), local = local_part(sender);
     if (!is_plain(local) || !is_plain(from) || domain.n > 255)
         return false;
     digits_put((uint64_t)(now_ms / DAY_MS) % DAYS, DAY, day);
@@ -88,9 +86,8 @@ enum srs srs_read(struct slice address, struct slice domain, struct slice secret
                   char out[SRS_ADDRESS_MAX])
 {
     char hash[HASH], given[HASH];
-    size_t at = domain_at(address);
-    struct slice local = slice_first(address, at ? at - 1 : 0);
-    if (!slice_istarts(local, SLICE_LITERAL("SRS0=")) || !slice_ieq(slice_from(address, at), domain))
+    struct slice local = local_part(address);
+    if (!slice_istarts(local, SLICE_LITERAL("SRS0=")) || !slice_ieq(domain_part_or_all(address), domain))
         return SRS_NONE;
     struct slice left = slice_from(local, 5), rest = slice_from(left, HASH + 1);
     if (local.n > SRS_LOCAL_MAX || slice_find(left, '=') != HASH || rest.n == 0)
@@ -148,8 +145,7 @@ static bool unwrap(struct slice *local, struct slice *domain)
 
 struct slice srs_original(struct slice sender, char out[SRS_ADDRESS_MAX])
 {
-    const size_t at = domain_at(sender);
-    struct slice local = slice_first(sender, at ? at - 1 : 0), domain = slice_from(sender, at);
+    struct slice local = local_part(sender), domain = domain_part_or_all(sender);
     if (sender.n >= SRS_ADDRESS_MAX || !unwrap(&local, &domain))
         return sender;
     while (unwrap(&local, &domain))

@@ -1,6 +1,7 @@
 /* check_host() of RFC 7208 4, with a frame for each record that includes another one. */
 #include "protocol/spf/internal.h"
 
+#include "base/domain_part.h"
 #include "base/mem.h"
 
 enum {
@@ -387,9 +388,7 @@ static void identity_take(struct spf *s, const struct spf_identity *who)
 {
     struct spf_macros *m = &s->macros;
     struct slice sender = slice_str(who->sender), helo = slice_str(who->helo);
-    size_t at = sender.n;
-    while (at > 0 && sender.p[at - 1] != '@')
-        at--;
+    size_t at = sender.n - domain_part_or_all(sender).n;
     m->client = &s->client;
     m->helo = arena_copy(&s->arena, helo);
     m->sender_domain = arena_copy(&s->arena, at ? slice_from(sender, at) : helo);

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "node/core/runtime/address.h"
+#include "node/transport/outbound/queue/plan/destination.h"
 #include "protocol/smtp/sts.h"
 #include "store/domain_place.h"
 
@@ -117,10 +118,7 @@ int access_get(const struct services *s, struct store_view *v, struct mail_acces
 static int domain_open(const struct services *s, struct slice domain, struct store_view **v_r)
 {
     char name[ADDRESS_TEXT_MAX];
-    address_ascii(domain, name);
-    for (char *c = name; *c; c++)
-        if (*c >= 'A' && *c <= 'Z')
-            *c = (char)(*c | 0x20);
+    domain_canonical(domain, name);
     if (domain.n == 0 || domain.n >= sizeof name)
         return ERR_NOTFOUND;
     if (store_view_open(s->store, v_r))

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "node/core/settings/settings.h"
+#include "node/transport/outbound/queue/plan/destination.h"
 #include "protocol/mime/idn.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
@@ -19,17 +20,9 @@
 static const char name[] = "queue.srs", key[] = SRS_SETTING_SECRET;
 
 /* As A-labels in lower case. */
-static struct slice canonical_domain(struct slice domain, char text[ADDRESS_TEXT_MAX])
-{
-    address_ascii(domain, text);
-    for (char *c = text; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
-    return slice_str(text);
-}
-
 static struct slice canonical_domain_of(struct slice address, char text[ADDRESS_TEXT_MAX])
 {
-    return canonical_domain(domain_part(address), text);
+    return slice_str(queue_destination(address, text));
 }
 
 /* The primary name of the local or paired domain that this one is, or is below; empty if there is none. */
@@ -227,7 +220,7 @@ static bool vouches_for_other(struct store_view *v, const struct forward *f, str
                                  &s);
         return s.found;
     }
-    struct slice owner = domain_owner(v, canonical_domain(slice_str(f->author.name), author));
+    struct slice owner = domain_owner(v, slice_str(domain_canonical(slice_str(f->author.name), author)));
     return owner.n > 0 && !slice_eq(owner, s.own);
 }
 

@@ -1,5 +1,6 @@
 #include "node/transport/delivery/sieve/operator.h"
 
+#include "base/domain_part.h"
 #include "node/core/runtime/address.h"
 #include "node/core/settings/settings.h"
 #include "protocol/sieve/sieve.h"
@@ -8,10 +9,7 @@
 static bool is_outside(struct store_view *v, struct slice address)
 {
     char domain[ADDRESS_TEXT_MAX];
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
-    return store_domain_place(v, slice_str(address_ascii(slice_from(address, at), domain))) == DOMAIN_OUTSIDE;
+    return store_domain_place(v, slice_str(address_ascii(domain_part_or_all(address), domain))) == DOMAIN_OUTSIDE;
 }
 
 const char *sieve_forward_denied(struct store_view *v, struct slice address)
