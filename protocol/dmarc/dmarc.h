@@ -23,6 +23,7 @@ struct dmarc_record {
     bool wants_reports;                     /* it has a rua tag */
     char suffix;                            /* psd: 'y', 'n', 'u' */
 };
+bool dmarc_has_version(struct slice text); /* it begins with v=DMARC1 */
 /* Is this text a record that counts (4.7, 4.10.1)? */
 bool dmarc_record_read(struct slice text, struct dmarc_record *r_r);
 

@@ -12,9 +12,10 @@ enum tag { TAG_P, TAG_SP, TAG_NP, TAG_ADKIM, TAG_ASPF, TAG_T, TAG_PSD, TAG_RUA, 
 static const char *const tag_names[TAGS] = {"p", "sp", "np", "adkim", "aspf", "t", "psd", "rua", "pct"};
 
 /* What is no tag is passed over (4.8); of two with one name the first counts. */
-static void tags_read(struct slice text, size_t at, struct slice value[TAGS])
+static void tags_read(struct slice text, struct slice value[TAGS])
 {
     struct dkim_tag tag;
+    size_t at = 0;
     for (int rc; (rc = dkim_tag_next(text, &at, &tag)) != ERR_NOTFOUND;)
         for (unsigned i = 0; i < TAGS && rc == 0; i++)
             if (!value[i].p && slice_ieq(tag.name, slice_str(tag_names[i])))
@@ -39,16 +40,21 @@ static bool is_letter(struct slice value, char c)
     return value.n == 1 && (value.p[0] | 0x20) == c;
 }
 
+bool dmarc_has_version(struct slice text)
+{
+    struct dkim_tag version;
+    size_t at = 0;
+    return dkim_tag_next(text, &at, &version) == 0 && slice_eq(version.name, SLICE_LITERAL("v")) &&
+           slice_eq(version.value, SLICE_LITERAL("DMARC1"));
+}
+
 bool dmarc_record_read(struct slice text, struct dmarc_record *r_r)
 {
     struct slice value[TAGS] = {{0}};
-    struct dkim_tag version;
-    size_t at = 0;
     *r_r = (struct dmarc_record){.suffix = 'u'};
-    if (dkim_tag_next(text, &at, &version) != 0 || !slice_eq(version.name, SLICE_LITERAL("v")) ||
-        !slice_eq(version.value, SLICE_LITERAL("DMARC1")))
+    if (!dmarc_has_version(text))
         return false;
-    tags_read(text, at, value);
+    tags_read(text, value);
     bool good = value[TAG_P].p && wish_read(value[TAG_P], DMARC_WISH_NONE, &r_r->domain);
     good = wish_read(value[TAG_SP], r_r->domain, &r_r->below) && good;
     good = wish_read(value[TAG_NP], r_r->below, &r_r->missing) && good;

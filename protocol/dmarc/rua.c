@@ -78,21 +78,13 @@ void dmarc_rua_read(struct slice record, struct dmarc_destinations *all_r)
     }
 }
 
-static bool is_authorization(struct slice record)
-{
-    struct dkim_tag version;
-    size_t at = 0;
-    return dkim_tag_next(record, &at, &version) == 0 && slice_eq(version.name, SLICE_LITERAL("v")) &&
-           slice_eq(version.value, SLICE_LITERAL("DMARC1"));
-}
-
 void dmarc_external_verify(const struct dmarc_destination *d, const char *texts, unsigned n,
                            struct dmarc_destinations *verified)
 {
     struct dmarc_destinations override = {.n = 0};
     bool authorized = false;
     for (; n && override.n == 0; n--, texts += strlen(texts) + 1)
-        if (is_authorization(slice_str(texts))) {
+        if (dmarc_has_version(slice_str(texts))) {
             authorized = true;
             dmarc_rua_read(slice_str(texts), &override);
         }

@@ -2,6 +2,7 @@
 #include "node/transport/inbound/checks/internal.h"
 
 #include "base/hash.h"
+#include "node/transport/inbound/checks/dmarc_results.h"
 
 #include <stdio.h>
 

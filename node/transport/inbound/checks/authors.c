@@ -2,6 +2,7 @@
 #include "node/transport/inbound/checks/internal.h"
 
 #include "node/core/runtime/address.h"
+#include "node/transport/inbound/checks/dmarc_results.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
 

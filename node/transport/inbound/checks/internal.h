@@ -160,7 +160,6 @@ void companion_begin(struct run *r);
 void companion_ask(
     struct run *r); /* the same without the client's name; a part has begun for it. Without a filter it ends */
 void lists_begin(struct run *r); /* lists.c */
-void walk_answer(struct dmarc_walk *w, const struct dns_answer *a);
 
 /* Who answers for the message: 0 SPF's domain, 1 … those of signatures; p NULL: that one proved nothing. */
 struct slice run_identity(const struct run *r, unsigned i);

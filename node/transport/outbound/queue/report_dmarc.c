@@ -13,7 +13,7 @@
 
 #include <stdio.h>
 
-enum { TEXTS_MAX = 16, DNS_QUERY_MAX = 253 };
+enum { DNS_QUERY_MAX = 253 };
 
 struct dmarc_sender {
     struct report_day day;
@@ -145,15 +145,6 @@ static bool walk_query(struct dmarc_sender *s, const struct dmarc_walk *w, dns_h
     return true;
 }
 
-static void walk_take(struct dmarc_walk *w, const struct dns_answer *a)
-{
-    const char *texts[TEXTS_MAX], *text = a->texts;
-    unsigned n = 0;
-    for (; a->result == DNS_FOUND && n < a->n && n < TEXTS_MAX; text += strlen(text) + 1)
-        texts[n++] = text;
-    dmarc_walk_take(w, texts, n, a->result == DNS_TEMPORARY);
-}
-
 /* ---- destinations ---- */
 
 static void destination_check(struct dmarc_sender *s);
@@ -194,7 +185,7 @@ static void host_walked(struct dns_lookup *l, const struct dns_answer *a)
     struct dmarc_sender *s = query_end(l, a);
     if (!s)
         return;
-    walk_take(&s->host_walk, a);
+    walk_answer(&s->host_walk, a);
     if (walk_query(s, &s->host_walk, host_walked))
         return;
     if (s->host_walk.unknown || strcmp(dmarc_organisation(&s->host_walk), dmarc_organisation(&s->policy_walk)) != 0) {
@@ -238,7 +229,7 @@ static void policy_walked(struct dns_lookup *l, const struct dns_answer *a)
     if (!s)
         return;
     bool first = s->policy_walk.at == 0;
-    walk_take(&s->policy_walk, a);
+    walk_answer(&s->policy_walk, a);
     if (first && s->policy_walk.found_n)
         policy_read(s, a);
     if (s->wanted.n == 0)
