@@ -15,7 +15,8 @@ static void answered(struct proposal *p, int status, const Merlion__Result *r)
     c->is_answered = true;
     c->commit_status = r ? 0 : status;
     ground_job_end(c->ground);
-    c->done(c, status, r);
+    if (c->done)
+        c->done(c, status, r);
 }
 
 void queue_command_send(struct queue_command *c, struct ground *g, const Merlion__Command *m,

@@ -15,7 +15,7 @@ struct queue_command {
     int commit_status;
 };
 
-/* Not while it is busy. m is the caller's. */
+/* Not while it is busy. m is the caller's. done may be NULL. */
 void queue_command_send(struct queue_command *c, struct ground *g, const Merlion__Command *m,
                         void (*done)(struct queue_command *c, int status, const Merlion__Result *r));
 /* The same, with one setting. */

@@ -50,18 +50,14 @@ static bool recall(void *arg, const char *domain, struct policy_memory *m)
 
 /* ---- into it ---- */
 
-static void done(struct queue_command *c, int status, const Merlion__Result *r)
-{
-    (void)c, (void)status, (void)r; /* what got lost is only missing, until the policy is fetched anew */
-}
-
+/* What gets lost is only missing until the policy is fetched anew. */
 static void settings_send(struct pledges *k, Merlion__Settings *op)
 {
     Merlion__Command m = MERLION__COMMAND__INIT;
     m.op_case = MERLION__COMMAND__OP_SETTINGS;
     m.settings = op;
     if (op->n_set)
-        queue_command_send(&k->command, k->ground, &m, done);
+        queue_command_send(&k->command, k->ground, &m, NULL);
 }
 
 static Merlion__Setting *setting_add(Merlion__Settings *op, struct arena *a, struct slice name)

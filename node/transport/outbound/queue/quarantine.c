@@ -23,14 +23,6 @@ static bool item_look(void *arg, const struct store_queue_item *i)
     return !k->stopped;
 }
 
-/* After a failure, the next pass finds the items again. */
-static void released(struct queue_command *c, int status, const Merlion__Result *result)
-{
-    (void)c;
-    (void)status;
-    (void)result;
-}
-
 void quarantine_tick(struct quarantine *q)
 {
     struct store_view *v;
@@ -52,5 +44,6 @@ void quarantine_tick(struct quarantine *q)
     op.n_items = k.n;
     command.op_case = MERLION__COMMAND__OP_QUEUE_CONTROL;
     command.queue_control = &op;
-    queue_command_send(&q->command, q->ground, &command, released);
+    queue_command_send(&q->command, q->ground, &command,
+                       NULL); /* after a failure, the next pass finds the items again */
 }

@@ -61,18 +61,6 @@ static bool earlier_boot(void *arg, uint64_t node, uint64_t boot, int64_t until_
     return !l->found;
 }
 
-static bool any_lease(void *arg, uint64_t node, uint64_t boot, int64_t until_ms, uint64_t item, uint32_t leg)
-{
-    struct look *l = arg;
-    (void)node;
-    (void)boot;
-    (void)until_ms;
-    (void)item;
-    (void)leg;
-    l->found = true;
-    return false;
-}
-
 static bool run_out(void *arg, uint64_t node, uint64_t boot, int64_t until_ms, uint64_t item, uint32_t leg)
 {
     struct look *l = arg;
@@ -112,8 +100,8 @@ static bool own_void(struct voids *x, struct store_view *v)
 static bool dead_void(struct voids *x, struct store_view *v, const struct replication_now *now)
 {
     for (unsigned i = 0; i < now->dead_n; i++) {
-        struct look l = {.found = false};
-        store_queue_lease_each(v, now->dead[i], any_lease, &l);
+        struct look l = {.boot = UINT64_MAX};
+        store_queue_lease_each(v, now->dead[i], earlier_boot, &l);
         if (l.found) {
             void_send(x, now->dead[i], 0);
             return true;

@@ -3,7 +3,7 @@
 #include "base/log.h"
 #include "node/core/settings/settings.h"
 
-/* One setting: understands its text, into s unless that is NULL. */
+/* One setting: understands its text into s. */
 struct setting {
     enum setting_id id;
     int (*take)(struct slice value, struct queue_settings *s, struct err_detail *e);
@@ -16,10 +16,8 @@ static int schedule_take(struct slice v, struct queue_settings *s, struct err_de
         return err_set(e, ERR_INVALID,
                        "queue.schedule: expected at most %d durations of one second or more, such as \"5m 10m 1h\"",
                        QUEUE_SCHEDULE_MAX);
-    if (s) {
-        s->schedule.n = t.n;
-        memcpy(s->schedule.waits_ms, t.waits_ms, sizeof t.waits_ms);
-    }
+    s->schedule.n = t.n;
+    memcpy(s->schedule.waits_ms, t.waits_ms, sizeof t.waits_ms);
     return 0;
 }
 
@@ -28,8 +26,7 @@ static int lifetime_take(struct slice v, struct queue_settings *s, struct err_de
     int64_t ms;
     if (queue_duration_parse(v, &ms) || ms < 1000)
         return err_set(e, ERR_INVALID, "queue.lifetime: expected a duration from 1s to 365d, such as \"5d\"");
-    if (s)
-        s->schedule.lifetime_ms = ms;
+    s->schedule.lifetime_ms = ms;
     return 0;
 }
 
@@ -39,8 +36,7 @@ static int notice_take(struct slice v, struct queue_settings *s, struct err_deta
     if (queue_duration_parse(v, &ms))
         return err_set(e, ERR_INVALID,
                        "queue.notice_after: expected a duration such as \"4h\", or 0 for no delay warning");
-    if (s)
-        s->schedule.notice_after_ms = ms;
+    s->schedule.notice_after_ms = ms;
     return 0;
 }
 
@@ -51,8 +47,7 @@ static int rotate_take(struct slice v, struct queue_settings *s, struct err_deta
         return err_set(
             e, ERR_INVALID,
             "queue.rotate: expected a number of days up to 3650, such as 180, or 0 for no automatic rotation");
-    if (s)
-        s->rotate_days = (unsigned)days;
+    s->rotate_days = (unsigned)days;
     return 0;
 }
 
@@ -63,8 +58,7 @@ static int destination_take(struct slice v, struct queue_settings *s, struct err
         return err_set(
             e, ERR_INVALID,
             "queue.destination_max: expected a number up to 1000000, or 0 for half of each node's [queue] deliveries");
-    if (s)
-        s->destination_max = (unsigned)n;
+    s->destination_max = (unsigned)n;
     return 0;
 }
 
@@ -73,8 +67,7 @@ static int private_take(struct slice v, struct queue_settings *s, struct err_det
     bool yes = slice_eq(v, SLICE_LITERAL("yes"));
     if (!yes && !slice_eq(v, SLICE_LITERAL("no")))
         return err_set(e, ERR_INVALID, "queue.private: expected yes or no");
-    if (s)
-        s->private_hosts = yes;
+    s->private_hosts = yes;
     return 0;
 }
 
@@ -83,8 +76,7 @@ static int reports_take(struct slice v, struct queue_settings *s, struct err_det
     bool no = slice_eq(v, SLICE_LITERAL("no"));
     if (!no && !slice_eq(v, SLICE_LITERAL("yes")))
         return err_set(e, ERR_INVALID, "queue.reports: expected yes or no");
-    if (s)
-        s->reports = !no;
+    s->reports = !no;
     return 0;
 }
 
@@ -92,7 +84,7 @@ static int warmup_take(struct slice v, struct queue_settings *s, struct err_deta
 {
     struct warmups w;
     int r = warmups_parse(v, &w, e);
-    if (r == 0 && s)
+    if (r == 0)
         s->warmups = w;
     return r;
 }
@@ -144,7 +136,7 @@ int queue_setting_check(struct slice name, struct slice value, struct err_detail
 {
     for (unsigned i = 0; i < SETTINGS_N; i++)
         if (slice_eq(name, slice_str(setting_name(settings[i].id))))
-            return settings[i].take(value.n ? value : setting_default(settings[i].id), NULL, e);
+            return settings[i].take(value.n ? value : setting_default(settings[i].id), &(struct queue_settings){0}, e);
     return ERR_NOTFOUND;
 }
 
