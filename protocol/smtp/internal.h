@@ -325,6 +325,7 @@ bool smtp_may_send(struct smtp *m);                               /* anything at
  * one of the account's; UNCLEAR: other readers may find others. Sets complete_from, owns_from, behalf, and the transaction's lent and
  * journaled. */
 enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char address_r[SMTP_ADDRESS_MAX + 1]);
+struct slice smtp_resent_block(struct slice header);
 bool smtp_is_on_behalf(const struct smtp *m); /* after smtp_author_check */
 struct sender_verdict
 smtp_sender_verdict(const struct smtp *m); /* after that and the checks, of the header before filters */

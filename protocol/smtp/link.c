@@ -82,15 +82,6 @@ bool smtp_link_is_outdated(const struct smtp *m, struct slice recipient)
            b->delivery->paired->has_new_owner(b, m->link.cluster, recipient, o->age_ms, o->is_forward);
 }
 
-static bool is_resent(struct slice header)
-{
-    struct header_field field;
-    for (size_t at = 0; header_next(header, &at, &field);)
-        if (slice_istarts(field.name, SLICE_LITERAL("Resent-")))
-            return true;
-    return false;
-}
-
 /* No reader can find another author. */
 static bool has_one_address(struct slice header)
 {
@@ -117,7 +108,7 @@ bool smtp_link_needs_check(const struct smtp *m, struct slice header)
     const struct slice author = slice_str(m->tx.identity.author_n == 1 ? m->tx.identity.authors[0] : "");
     if (smtp_link_vouches(m) && slice_ieq(author, slice_str(m->tx.sender)) && has_one_address(header))
         return false;
-    return is_resent(header) ||
+    return smtp_resent_block(header).n > 0 ||
            (o->kind == SMTP_ORIGIN_USER && !slice_ieq(domain_part(author), domain_part(slice_str(o->submitter))) &&
             b->delivery->paired->owner(b, author) != m->link.cluster);
 }

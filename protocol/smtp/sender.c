@@ -192,7 +192,7 @@ static struct authors authors_read(struct lookups *l, struct slice header, const
 }
 
 /* The user answers only for the first block of Resent- fields. Empty if there is none. */
-static struct slice resent_block(struct slice header)
+struct slice smtp_resent_block(struct slice header)
 {
     struct header_field field;
     struct slice block = {0};
@@ -322,7 +322,7 @@ bool smtp_is_on_behalf(const struct smtp *m)
 
 enum smtp_author smtp_author_check(struct smtp *m, struct slice message, char address_r[SMTP_ADDRESS_MAX + 1])
 {
-    struct slice header = slice_first(message, header_length(message)), block = resent_block(header);
+    struct slice header = slice_first(message, header_length(message)), block = smtp_resent_block(header);
     struct lookups lookups = {.session = m};
     struct authors from = authors_read(&lookups, block, "Resent-From", true);
     struct authors sender = authors_read(&lookups, block, "Resent-Sender", true);

@@ -78,7 +78,7 @@ static void pattern_send(struct run *r, uint64_t padding, void (*done)(struct mi
     buf_append_str(&r->header,
                    MILTER_PROBE_HEADER "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=test\r\n\r\n");
     r->milter = (struct milter_call){
-        .mail = milter_probe_mail(), .host = r->check->host, .header = &r->header, .next = padding_next, .done = done};
+        .mail = filter_probe_mail(), .host = r->check->host, .header = &r->header, .next = padding_next, .done = done};
     r->milter.mail.body_n = padding + sizeof PATTERN - 1;
     milter_ask(r->all->milters[r->milter_at - 1], &r->milter);
 }

@@ -212,21 +212,16 @@ static void probed(struct filter_call *c)
 static void probe(struct filter *f)
 {
     const bool has_pattern = f->breaker.gets_pattern && clock_steady_ms() >= f->breaker.pattern_due_ms;
-    static const struct slice recipient = {(const uint8_t *)"postmaster@mail.invalid", 23};
     f->probing = true;
     f->is_tested |= f->breaker.wants_probe;
     f->breaker.wants_probe = false;
     f->probed_ms = clock_steady_ms();
     f->probe = (struct filter_call){.ping = true, .done = probed};
-    if (has_pattern || (f->is_tested && f->breaker.failures > 0))
-        f->probe.mail = (struct filter_mail){.client = "192.0.2.1",
-                                             .client_name = "",
-                                             .helo = "mail.invalid",
-                                             .sender = "",
-                                             .id = "probe",
-                                             .recipients = &recipient,
-                                             .recipient_n = 1,
-                                             .header = slice_str(has_pattern ? gtube_message : PROBE_HEADER)};
+    if (has_pattern || (f->is_tested && f->breaker.failures > 0)) {
+        f->probe.mail = filter_probe_mail();
+        f->probe.mail.sender = "";
+        f->probe.mail.header = slice_str(has_pattern ? gtube_message : PROBE_HEADER);
+    }
     call_begin(f, &f->probe);
 }
 

@@ -447,19 +447,6 @@ static void probed(struct milter_call *c)
     c->milter->probing = false;
 }
 
-/* From an address of documentation, as a milter may trust those that are near, and look at nothing then. */
-struct filter_mail milter_probe_mail(void)
-{
-    static const struct slice recipient = {(const uint8_t *)"postmaster@mail.invalid", 23};
-    return (struct filter_mail){.client = "192.0.2.1",
-                                .client_name = "",
-                                .helo = "mail.invalid",
-                                .sender = "postmaster@mail.invalid",
-                                .id = "probe",
-                                .recipients = &recipient,
-                                .recipient_n = 1};
-}
-
 static void probe(struct milter *m)
 {
     static const char eicar[] = MILTER_EICAR_BASE64,
@@ -473,7 +460,7 @@ static void probe(struct milter *m)
     buf_append_str(&m->probe_header, has_pattern ? "MIME-Version: 1.0\r\nContent-Type: application/octet-stream\r\n"
                                                    "Content-Transfer-Encoding: base64\r\n\r\n"
                                                  : "\r\n");
-    m->probe = (struct milter_call){.mail = milter_probe_mail(),
+    m->probe = (struct milter_call){.mail = filter_probe_mail(),
                                     .host = "mail.invalid",
                                     .header = &m->probe_header,
                                     .piece = bytes_copy(slice_str(has_pattern ? eicar : plain)),

@@ -28,7 +28,6 @@ enum { MILTER_MS = 10000, MILTER_END_MS = 60000, MILTER_MOST_MS = 300000, MILTER
     "From: <postmaster@mail.invalid>\r\nTo: <postmaster@mail.invalid>\r\nSubject: Does this filter work?\r\n"
 #define MILTER_EICAR_BASE64                                                                                            \
     "WDVPIVAlQEFQWzRcUFpYNTQoUF4pN0NDKTd9JEVJQ0FSLVNUQU5EQVJELUFOVElWSVJVUy1URVNU\r\nLUZJTEUhJEgrSCo=\r\n"
-struct filter_mail milter_probe_mail(void);
 
 struct milter;
 struct stream;

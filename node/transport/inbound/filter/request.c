@@ -24,6 +24,19 @@ void filter_envelope_write(const struct filter_mail *m, struct buf *out)
     field(out, "Queue-Id", slice_str(m->id));
 }
 
+/* From an address of documentation, as a filter may trust those that are near, and look at nothing then. */
+struct filter_mail filter_probe_mail(void)
+{
+    static const struct slice recipient = {(const uint8_t *)"postmaster@mail.invalid", 23};
+    return (struct filter_mail){.client = "192.0.2.1",
+                                .client_name = "",
+                                .helo = "mail.invalid",
+                                .sender = "postmaster@mail.invalid",
+                                .id = "probe",
+                                .recipients = &recipient,
+                                .recipient_n = 1};
+}
+
 static const char part_field[] = "content-type";
 
 static uint8_t lower(uint8_t c)

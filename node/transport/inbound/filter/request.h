@@ -23,6 +23,7 @@ struct filter_mail {
     struct slice header; /* with the empty line */
     uint64_t body_n;
 };
+struct filter_mail filter_probe_mail(void); /* the envelope of a test message */
 /* Appends the HTTP header lines that give /checkv2 the envelope. */
 void filter_envelope_write(const struct filter_mail *m, struct buf *out);
 
