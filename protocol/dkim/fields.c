@@ -1,5 +1,7 @@
 #include "protocol/dkim/internal.h"
 
+#include <ctype.h>
+
 size_t dkim_fields_count(struct slice header)
 {
     struct header_field one;
@@ -33,16 +35,11 @@ const struct header_field *dkim_fields_take(struct dkim_fields *f, struct slice 
     return NULL;
 }
 
-static uint8_t lower(uint8_t c)
-{
-    return c >= 'A' && c <= 'Z' ? c | 0x20 : c;
-}
-
 void dkim_value_canonical(struct slice name, struct slice value, struct buf *out)
 {
     bool blank = false, any = false;
     for (size_t i = 0; i < name.n; i++)
-        buf_append_byte(out, lower(name.p[i]));
+        buf_append_byte(out, (uint8_t)tolower(name.p[i]));
     buf_append_byte(out, ':');
     for (size_t i = 0; i < value.n; i++) {
         uint8_t c = value.p[i];

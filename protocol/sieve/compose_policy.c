@@ -1,6 +1,7 @@
 /* When a Sieve action must not send mail: the rules of RFC 3834 2 and RFC 5230 4.5 and 4.6, and loop detection. Pure. */
 #include "protocol/sieve/compose_policy.h"
 
+#include "base/text.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
@@ -13,14 +14,6 @@ enum { LISTED_ADDRESSES_MAX = 256, TOKENS_MAX = 16 };
 static struct sieve_fields fields_of(const struct sieve_compose *c, const char *name)
 {
     return sieve_message_fields(c->message, slice_str(name));
-}
-
-static bool is_one_of(struct slice s, const char *const *words, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (slice_ieq(s, slice_str(words[i])))
-            return true;
-    return false;
 }
 
 /* ---- addresses ---- */
@@ -94,8 +87,7 @@ struct slice sieve_addressed_as(const struct sieve_compose *c, const struct siev
 /* Mail systems, list managers and addresses that nobody reads. */
 static bool is_system_address(struct slice address)
 {
-    static const char *const names[] = {"mailer-daemon", "listserv", "majordomo",  "noreply",
-                                        "no-reply",      "no_reply", "donotreply", "do-not-reply"};
+    static const char names[] = "mailer-daemon listserv majordomo noreply no-reply no_reply donotreply do-not-reply";
     static const char *const suffixes[] = {"-request", "-owner", "-bounces"};
     struct slice local = local_part(address);
 
@@ -105,19 +97,19 @@ static bool is_system_address(struct slice address)
         if (local.n >= suffix.n && slice_ieq(slice_from(local, local.n - suffix.n), suffix))
             return true;
     }
-    return is_one_of(local, names, COUNT(names)) || slice_istarts(local, SLICE_LITERAL("owner-"));
+    return words_have(names, local) || slice_istarts(local, SLICE_LITERAL("owner-"));
 }
 
 /* ---- kinds of mail ---- */
 
-static bool has_token(const struct sieve_compose *c, const char *name, const char *const *words, size_t word_n)
+static bool has_token(const struct sieve_compose *c, const char *name, const char *words)
 {
     struct sieve_fields fields = fields_of(c, name);
     struct slice tokens[TOKENS_MAX];
 
     for (size_t i = 0; i < fields.n; i++)
         for (size_t k = mime_tokens_parse(sieve_field_raw(fields.v[i]), tokens, TOKENS_MAX); k-- > 0;)
-            if (is_one_of(tokens[k], words, word_n))
+            if (words_have(words, tokens[k]))
                 return true;
     return false;
 }
@@ -153,7 +145,6 @@ static bool is_list_mail(const struct sieve_compose *c)
 /* What holds for any automatic response to the sender. */
 static const char *response_refusal(const struct sieve_compose *c)
 {
-    static const char *const bulk[] = {"bulk", "list", "junk", "auto_reply"};
     char original[SRS_ADDRESS_MAX];
 
     if (c->from.n == 0)
@@ -166,7 +157,7 @@ static const char *response_refusal(const struct sieve_compose *c)
         return "the message is from a mailing list";
     if (is_auto_submitted(c) || is_report(c))
         return "the message was sent automatically";
-    if (has_token(c, "Precedence", bulk, COUNT(bulk)))
+    if (has_token(c, "Precedence", "bulk list junk auto_reply"))
         return "the message is bulk mail";
     return NULL;
 }
@@ -175,14 +166,13 @@ static const char *response_refusal(const struct sieve_compose *c)
 
 const char *sieve_vacation_refusal(const struct sieve_compose *c, const struct sieve_vacation *v)
 {
-    static const char *const suppressed[] = {"All", "OOF"};
     const char *refusal = response_refusal(c);
     char original[SRS_ADDRESS_MAX];
     const struct slice sender = srs_original(c->from, original);
 
     if (refusal)
         return refusal;
-    if (has_token(c, "X-Auto-Response-Suppress", suppressed, COUNT(suppressed)))
+    if (has_token(c, "X-Auto-Response-Suppress", "All OOF"))
         return "the sender asked for no automatic replies";
     if (is_listed(v, sender) || sieve_is_own_address(c, sender))
         return "the message is from the user";

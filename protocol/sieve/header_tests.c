@@ -2,20 +2,13 @@
  * (RFC 5703 4). */
 #include "protocol/sieve/compiler.h"
 #include "base/subaddress.h"
+#include "base/text.h"
 #include "protocol/sieve/run.h"
 
 enum { SLOT_OPTION = SLOT_OWN, SLOT_LIMIT };
 enum address_part { PART_ALL, PART_LOCAL, PART_DOMAIN, PART_USER, PART_DETAIL };
 enum mime_option { OPTION_NONE, OPTION_TYPE, OPTION_SUBTYPE, OPTION_CONTENT_TYPE, OPTION_PARAM };
 enum { SIZE_OVER = 1, SIZE_UNDER };
-
-static bool name_listed(struct slice name, const char *const *list, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (slice_ieq(name, slice_str(list[i])))
-            return true;
-    return false;
-}
 
 /* ---- header ---- */
 
@@ -38,14 +31,14 @@ static enum sieve_outcome text_next(struct sieve_run *run, const struct sieve_op
 /* RFC 5703 4.1. A disposition has no subtype, and other fields have no type. */
 static enum sieve_outcome type_next(struct sieve_run *run, const struct sieve_op *op, struct slice *value_r)
 {
-    static const char *const typed[] = {"content-type", "content-disposition"};
     const struct sieve_field *field;
     enum sieve_outcome outcome = sieve_field_next(run, op, &field);
     if (outcome != SIEVE_TRUE)
         return outcome;
     struct sieve_strings names = sieve_strings(run, SLOT_NAMES);
     struct slice name = names.items[(run->progress.cursor.name + names.count - 1) % names.count];
-    struct slice token = name_listed(name, typed, COUNT_OF(typed)) ? sieve_field_mime(field)->token : (struct slice){0};
+    struct slice token =
+        words_have("content-type content-disposition", name) ? sieve_field_mime(field)->token : (struct slice){0};
     size_t slash = slice_find(token, '/');
     unsigned option = sieve_op_tag(op, SLOT_OPTION);
     sieve_charge(run, token.n / SIEVE_BYTES_PER_STEP);
@@ -123,10 +116,8 @@ static enum sieve_outcome part_select(struct sieve_run *run, const struct sieve_
 /* RFC 5228 5.1 restricts the test to fields that hold addresses. */
 static bool holds_addresses(struct slice name)
 {
-    static const char *const names[] = {
-        "from",    "to",          "cc",           "bcc",          "sender",      "return-path",
-        "x-admin", "x-beenthere", "for-approval", "for-handling", "for-comment", "return-receipt-requested",
-    };
+    static const char names[] = "from to cc bcc sender return-path x-admin x-beenthere for-approval for-handling "
+                                "for-comment return-receipt-requested";
     /* Reply-To, Delivered-To, X-Original-To, Resent-Cc, X-Envelope-From, Registered-Mail-Reply-Requested-By... */
     static const char *const endings[] = {"-to", "-from", "-sender", "-cc", "-bcc", "-recipient", "-requested-by"};
     for (size_t i = 0; i < COUNT_OF(endings); i++) {
@@ -134,7 +125,7 @@ static bool holds_addresses(struct slice name)
         if (name.n > ending.n && slice_ieq(slice_from(name, name.n - ending.n), ending))
             return true;
     }
-    return name_listed(name, names, COUNT_OF(names));
+    return words_have(names, name);
 }
 
 static bool address_compile(struct sieve_compiler *c, struct sieve_op *op)
@@ -168,13 +159,11 @@ static enum sieve_outcome address_run(struct sieve_run *run, const struct sieve_
     return sieve_match_values(run, op, address_next);
 }
 
-static const char *const envelope_parts[] = {"from", "to", "auth"};
-
 static bool envelope_compile(struct sieve_compiler *c, struct sieve_op *op)
 {
     const struct sieve_arg *names = sieve_op_arg(op, SLOT_NAMES);
     for (size_t i = 0; i < names->count; i++)
-        if (sieve_arg_constant(names, i) && !name_listed(names->items[i], envelope_parts, COUNT_OF(envelope_parts)))
+        if (sieve_arg_constant(names, i) && !words_have("from to auth", names->items[i]))
             return sieve_compile_fail(c, names->positions[i],
                                       "the envelope part must be from, to or auth, not \"%.*s\"",
                                       SHOWN(names->items[i]));
@@ -199,6 +188,7 @@ static enum sieve_outcome envelope_next(struct sieve_run *run, const struct siev
     if (run->progress.item == names.count)
         return SIEVE_FALSE;
     struct slice name = names.items[run->progress.item++];
+    static const char *const envelope_parts[] = {"from", "to", "auth"};
     const struct slice values[] = {run->env.from, run->env.to, run->env.auth};
     size_t part = 0;
     while (part < COUNT_OF(values) && !slice_ieq(name, slice_str(envelope_parts[part])))

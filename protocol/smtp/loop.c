@@ -1,6 +1,7 @@
 #include "protocol/smtp/loop.h"
 
 #include "base/hash.h"
+#include "base/numbers.h"
 #include "protocol/mime/text.h"
 
 #include <inttypes.h>
@@ -19,25 +20,17 @@ static uint64_t mark_of(uint64_t cluster, struct slice alias)
     return get_be64(hash.b);
 }
 
-static bool has_mark(const struct smtp_loop_marks *m, uint64_t mark)
-{
-    for (unsigned i = 0; i < m->n; i++)
-        if (m->mark[i] == mark)
-            return true;
-    return false;
-}
-
 void smtp_loop_marks_add(struct smtp_loop_marks *m, uint64_t cluster, struct slice alias)
 {
     uint64_t mark = mark_of(cluster, alias);
 
-    if (m->n < SMTP_LOOP_MARKS_MAX && !has_mark(m, mark))
+    if (m->n < SMTP_LOOP_MARKS_MAX && !u64_is_among(mark, m->mark, m->n))
         m->mark[m->n++] = mark;
 }
 
 bool smtp_loop_marks_have(const struct smtp_loop_marks *m, uint64_t cluster, struct slice alias)
 {
-    return m->n > 0 && has_mark(m, mark_of(cluster, alias));
+    return m->n > 0 && u64_is_among(mark_of(cluster, alias), m->mark, m->n);
 }
 
 void smtp_loop_marks_write(const struct smtp_loop_marks *m, struct buf *out)

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "protocol/mime/compose.h"
 
+#include <ctype.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -21,18 +22,13 @@ static void digits_put(uint64_t v, unsigned n, char *out)
         out[i] = digits[v & 31];
 }
 
-static char lower(uint8_t c)
-{
-    return (char)(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
-}
-
 /* rest: "5d=example.com=ann" */
 static void hash_make(struct slice rest, struct slice secret, char out[HASH])
 {
     uint8_t text[SRS_LOCAL_MAX], mac[EVP_MAX_MD_SIZE];
     unsigned n = 0;
     for (size_t i = 0; i < rest.n; i++)
-        text[i] = (uint8_t)lower(rest.p[i]);
+        text[i] = (uint8_t)tolower(rest.p[i]);
     ENSURE(HMAC(EVP_sha256(), secret.p, (int)secret.n, text, rest.n, mac, &n) && n == 32);
     digits_put((uint64_t)mac[0] << 24 | (uint64_t)mac[1] << 16 | (uint64_t)mac[2] << 8 | mac[3], HASH, out);
 }
@@ -73,7 +69,7 @@ static bool is_young(struct slice day, int64_t now_ms)
 {
     uint64_t today = (uint64_t)(now_ms / DAY_MS) % DAYS, made = 0;
     for (size_t i = 0; i < day.n; i++) {
-        const char *d = strchr(digits, lower(day.p[i]));
+        const char *d = strchr(digits, tolower(day.p[i]));
         if (!d || !*d)
             return false;
         made = made << 5 | (uint64_t)(d - digits);
@@ -93,7 +89,7 @@ enum srs srs_read(struct slice address, struct slice domain, struct slice secret
     if (local.n > SRS_LOCAL_MAX || slice_find(left, '=') != HASH || rest.n == 0)
         return SRS_WRONG;
     for (unsigned i = 0; i < HASH; i++)
-        given[i] = lower(left.p[i]);
+        given[i] = (char)tolower(left.p[i]);
     hash_make(rest, secret, hash);
     struct slice day = slice_first(rest, slice_find(rest, '=')), sender = slice_from(rest, day.n + 1);
     struct slice from = slice_first(sender, slice_find(sender, '='));
@@ -133,7 +129,7 @@ static bool unwrap(struct slice *local, struct slice *domain)
     struct slice inner = fields_skip(payload, 1), from = slice_first(payload, slice_find(payload, '='));
     if (slice_istarts(*local, SLICE_LITERAL("prvs=")) || slice_istarts(*local, SLICE_LITERAL("msprvs1=")) ||
         slice_istarts(*local, SLICE_LITERAL("btv1=="))) {
-        inner = fields_skip(*local, lower(local->p[0]) == 'b' ? 4 : 2);
+        inner = fields_skip(*local, tolower(local->p[0]) == 'b' ? 4 : 2);
         from = *domain;
     }
     if (!mime_is_dot_atom(inner) || !mime_is_dot_atom(from) || slice_find(from, '.') == from.n)

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { DETAILS_MAX = 50, DAY_S = 24 * 3600, BASE64_LINE = 76 };
+enum { DETAILS_MAX = 50, DAY_S = 24 * 3600, LINE_BYTES = 57 /* 76 in base64 */ };
 
 /* ---- who wants them ---- */
 
@@ -165,13 +165,10 @@ void tls_report_json(const struct tls_report *r, struct buf *out)
 
 void report_base64_write(struct slice in, struct buf *out)
 {
-    struct buf text = {0};
-    base64_encode(in, &text);
-    for (struct slice left = buf_slice(&text); left.n; left = slice_from(left, BASE64_LINE)) {
-        buf_append_slice(out, slice_first(left, BASE64_LINE));
+    for (; in.n; in = slice_from(in, LINE_BYTES)) {
+        base64_encode(slice_first(in, LINE_BYTES), out);
         buf_append_str(out, "\r\n");
     }
-    buf_close(&text);
 }
 
 void tls_report_mail(const struct tls_report *r, const char *to, struct slice gzip, struct buf *out)

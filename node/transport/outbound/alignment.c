@@ -1,6 +1,7 @@
 /* Estimates DMARC's identifier alignment. Pure. */
 #include "node/transport/outbound/alignment.h"
 
+#include "base/text.h"
 #include "protocol/dmarc/dmarc.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
@@ -18,10 +19,7 @@ static struct slice last_labels(struct slice name, unsigned n)
 /* A label that is missing here makes more domains align, which is the safe error. */
 static bool is_registry_label(struct slice label)
 {
-    for (struct slice known = SLICE_LITERAL("ac co com edu go gob gov gv ltd mil ne net or org plc sch"); known.n > 0;)
-        if (slice_ieq(label, slice_word(&known)))
-            return true;
-    return false;
+    return words_have("ac co com edu go gob gov gv ltd mil ne net or org plc sch", label);
 }
 
 /* The last two labels, or three below a registry's name such as co.uk or com.sg. */

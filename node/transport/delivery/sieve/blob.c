@@ -1,5 +1,6 @@
 #include "node/transport/delivery/sieve/blob.h"
 
+#include "protocol/mime/idn.h"
 #include "protocol/mime/text.h"
 
 enum { SPOOL_FROM = 2 << 20 }; /* packed bytes from which a new message is written to a spool file */
@@ -73,17 +74,9 @@ static void build_begin(struct sieve_blob *b)
     b->size = buf_len(&b->front) + (b->source ? b->source->size - b->source_at : 0);
 }
 
-static bool has_eight_bit(struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] >= 0x80)
-            return true;
-    return false;
-}
-
 void sieve_blob_init_generated(struct sieve_blob *b, struct buf *text, unsigned skip)
 {
-    *b = (struct sieve_blob){.front = *text, .skip = skip, .eight = has_eight_bit(buf_slice(text))};
+    *b = (struct sieve_blob){.front = *text, .skip = skip, .eight = !idn_is_ascii(buf_slice(text))};
     *text = (struct buf){0};
     build_begin(b);
 }

@@ -1,5 +1,7 @@
 #include "node/transport/inbound/filter/request.h"
 
+#include <ctype.h>
+
 /* A line in the request is never more than one, whatever a client called itself. */
 static void field(struct buf *out, const char *name, struct slice value)
 {
@@ -39,11 +41,6 @@ struct filter_mail filter_probe_mail(void)
 
 static const char part_field[] = "content-type";
 
-static uint8_t lower(uint8_t c)
-{
-    return c >= 'A' && c <= 'Z' ? c | 0x20 : c;
-}
-
 void filter_parts_feed(struct filter_parts *p, struct slice octets)
 {
     for (size_t i = 0; i < octets.n; i++) {
@@ -52,7 +49,7 @@ void filter_parts_feed(struct filter_parts *p, struct slice octets)
             i += slice_find(slice_from(octets, i), '\n');
             p->within = i >= octets.n;
             p->matched = 0;
-        } else if (lower(c) == (uint8_t)part_field[p->matched]) {
+        } else if (tolower(c) == (uint8_t)part_field[p->matched]) {
             p->within = ++p->matched == sizeof part_field - 1;
             p->n += p->within;
         } else {
