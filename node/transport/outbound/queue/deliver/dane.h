@@ -1,5 +1,5 @@
 /* DANE for SMTP (RFC 7672): the TLSA records of a mail host decide on its certificate, whoever signed it. Records are as
- * dns_tlsa gives them. Pure but for OpenSSL. */
+ * a DNS_TLSA lookup gives them. Pure but for OpenSSL. */
 #ifndef NODE_OUTBOUND_QUEUE_DELIVER_DANE_H
 #define NODE_OUTBOUND_QUEUE_DELIVER_DANE_H
 
