@@ -53,16 +53,14 @@ static void auth_refused(struct imap *im)
     auth_failed(im, "[AUTHENTICATIONFAILED] Authentication failed");
 }
 
-static void sasl_step(struct imap *im, enum sasl_result result, struct buf *challenge);
+static void sasl_step(struct imap *im, enum sasl_result result);
 
 /* Counted now: the client may cancel instead of answering the challenge. The last try gets no challenge. */
 static void token_reject(struct imap *im)
 {
     struct auth_run *r = im->data;
-    struct buf challenge = {0};
     im->auth_failed_n++;
-    sasl_step(im, sasl_token_reject(&r->sasl, &challenge), &challenge);
-    buf_close(&challenge);
+    sasl_step(im, sasl_token_reject(&r->sasl));
     imap_wake(im);
 }
 
@@ -172,14 +170,12 @@ bool imap_authenticate_parse(struct imap *im, struct imap_args *a)
 
 static void sasl_line(struct imap *im, struct slice line);
 
-static void sasl_step(struct imap *im, enum sasl_result result, struct buf *challenge)
+static void sasl_step(struct imap *im, enum sasl_result result)
 {
     struct auth_run *r = im->data;
     switch (result) {
     case SASL_MORE:
-        buf_append_str(&im->s.out, "+ ");
-        buf_append_slice(&im->s.out, buf_slice(challenge));
-        buf_append_str(&im->s.out, "\r\n");
+        buf_printf(&im->s.out, "+ %s\r\n", sasl_challenge(&r->sasl));
         if (im->line == NULL)
             imap_input_reset(&im->in);
         im->line = sasl_line;
@@ -217,11 +213,9 @@ static void line_wipe(struct imap *im)
 static void sasl_line(struct imap *im, struct slice line)
 {
     struct auth_run *r = im->data;
-    struct buf challenge = {0};
-    enum sasl_result result = sasl_respond(&r->sasl, line, &challenge);
+    enum sasl_result result = sasl_respond(&r->sasl, line);
     line_wipe(im);
-    sasl_step(im, result, &challenge);
-    buf_close(&challenge);
+    sasl_step(im, result);
 }
 
 void imap_authenticate_run(struct imap *im)
@@ -229,12 +223,10 @@ void imap_authenticate_run(struct imap *im)
     struct auth_run *r = im->data;
     if (plaintext_refused(im))
         return;
-    struct buf challenge = {0};
-    enum sasl_result result = sasl_start(&r->sasl, backend_accepts_tokens(im->s.backend), r->mechanism, r->has_initial,
-                                         r->initial, &challenge);
+    enum sasl_result result =
+        sasl_start(&r->sasl, backend_accepts_tokens(im->s.backend), r->mechanism, r->has_initial, r->initial);
     line_wipe(im);
-    sasl_step(im, result, &challenge);
-    buf_close(&challenge);
+    sasl_step(im, result);
 }
 
 /* Not offered where the connection is compressed: what the client pipelines behind it would not be. */

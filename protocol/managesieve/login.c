@@ -19,15 +19,13 @@ static void login_refuse(struct managesieve *m, const char *code, const char *te
         managesieve_bye(m, code, text);
 }
 
-static void exchange_continue(struct managesieve *m, enum sasl_result result, struct buf *challenge);
+static void exchange_continue(struct managesieve *m, enum sasl_result result);
 
 /* Counted now: the client may cancel instead of answering the challenge. The last try gets no challenge. */
 static void token_reject(struct managesieve *m)
 {
-    struct buf challenge = {0};
-
     m->auth_tries++;
-    exchange_continue(m, sasl_token_reject(&m->sasl, &challenge), &challenge);
+    exchange_continue(m, sasl_token_reject(&m->sasl));
 }
 
 static void login_answer(struct managesieve *m)
@@ -92,13 +90,12 @@ static void mechanism_refuse(struct managesieve *m)
     managesieve_no(m, NULL, text);
 }
 
-/* Frees the challenge. */
-static void exchange_continue(struct managesieve *m, enum sasl_result result, struct buf *challenge)
+static void exchange_continue(struct managesieve *m, enum sasl_result result)
 {
     managesieve_parser_reset(&m->parser);
     switch (result) {
     case SASL_MORE:
-        managesieve_string_write(&m->session.out, buf_slice(challenge));
+        managesieve_string_write(&m->session.out, slice_str(sasl_challenge(&m->sasl)));
         buf_append_str(&m->session.out, "\r\n");
         managesieve_move(m, MANAGESIEVE_SASL);
         break;
@@ -121,31 +118,28 @@ static void exchange_continue(struct managesieve *m, enum sasl_result result, st
         login_refuse(m, NULL, "Invalid SASL response");
         break;
     }
-    buf_close(challenge);
 }
 
 void managesieve_authenticate(struct managesieve *m)
 {
     struct slice initial = managesieve_argument(m, 1);
-    struct buf challenge = {0};
 
     if (!managesieve_password_allowed(m)) {
         managesieve_no(m, "ENCRYPT-NEEDED", "Plaintext authentication is disabled, use STARTTLS first");
         return;
     }
     enum sasl_result result = sasl_start(&m->sasl, backend_accepts_tokens(m->session.backend),
-                                         managesieve_argument(m, 0), initial.n > 0, initial, &challenge);
-    exchange_continue(m, result, &challenge);
+                                         managesieve_argument(m, 0), initial.n > 0, initial);
+    exchange_continue(m, result);
 }
 
 void managesieve_sasl_response(struct managesieve *m)
 {
-    struct buf challenge = {0};
     enum sasl_result result = SASL_MALFORMED;
 
     if (m->parser.count == 1)
-        result = sasl_respond(&m->sasl, buf_slice(&m->parser.tokens[0].value), &challenge);
-    exchange_continue(m, result, &challenge);
+        result = sasl_respond(&m->sasl, buf_slice(&m->parser.tokens[0].value));
+    exchange_continue(m, result);
 }
 
 void managesieve_unauthenticate(struct managesieve *m)

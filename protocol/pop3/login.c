@@ -108,16 +108,13 @@ static void logged_in(struct pop3 *p)
     maildrop_open(p);
 }
 
-static void exchange_step(struct pop3 *p, enum sasl_result result, struct buf *challenge);
+static void exchange_step(struct pop3 *p, enum sasl_result result);
 
 /* Counted now: the client may cancel instead of answering the challenge. The last try gets no challenge. */
 static void token_reject(struct pop3 *p)
 {
-    struct buf challenge = {0};
-
     p->auth_tries++;
-    exchange_step(p, sasl_token_reject(&p->sasl, &challenge), &challenge);
-    buf_close(&challenge);
+    exchange_step(p, sasl_token_reject(&p->sasl));
 }
 
 static void auth_done(struct backend_op *op)
@@ -207,13 +204,10 @@ void pop3_pass_run(struct pop3 *p, struct slice arg)
 
 /* ---- AUTH ---- */
 
-static void exchange_step(struct pop3 *p, enum sasl_result result, struct buf *challenge)
+static void exchange_step(struct pop3 *p, enum sasl_result result)
 {
     if (result == SASL_MORE) {
-        struct slice c = buf_slice(challenge);
-        buf_append_str(&p->session.out, "+ ");
-        buf_append_slice(&p->session.out, c);
-        buf_append_str(&p->session.out, "\r\n");
+        buf_printf(&p->session.out, "+ %s\r\n", sasl_challenge(&p->sasl));
         pop3_move(p, POP3_AUTH);
         return;
     }
@@ -249,19 +243,14 @@ void pop3_auth_run(struct pop3 *p, struct slice arg)
     struct slice mechanism = slice_first(arg, slice_find(arg, ' '));
     struct slice initial = slice_trim(slice_from(arg, mechanism.n));
     bool tokens = backend_accepts_tokens(p->session.backend);
-    struct buf challenge = {0};
 
     if (mechanism.n == 0) /* older than CAPA, and still asked */
         mechanisms_list(p, tokens);
     else if (!clear_refused(p))
-        exchange_step(p, sasl_start(&p->sasl, tokens, mechanism, initial.n > 0, initial, &challenge), &challenge);
-    buf_close(&challenge);
+        exchange_step(p, sasl_start(&p->sasl, tokens, mechanism, initial.n > 0, initial));
 }
 
 void pop3_auth_line(struct pop3 *p, struct slice line)
 {
-    struct buf challenge = {0};
-
-    exchange_step(p, sasl_respond(&p->sasl, line, &challenge), &challenge);
-    buf_close(&challenge);
+    exchange_step(p, sasl_respond(&p->sasl, line));
 }

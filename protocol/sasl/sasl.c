@@ -51,19 +51,29 @@ void sasl_close(struct sasl *s)
     *s = (struct sasl){0};
 }
 
-/* The same for every cause, so that it does not reveal which users exist. */
-enum sasl_result sasl_token_reject(struct sasl *s, struct buf *challenge)
+/* The error challenge is the same for every cause, so that it does not reveal which users exist. */
+const char *sasl_challenge(const struct sasl *s)
+{
+    if (s->step == SASL_STEP_LOGIN_USER)
+        return "VXNlcm5hbWU6"; /* Username: */
+    if (s->step == SASL_STEP_LOGIN_PASSWORD)
+        return "UGFzc3dvcmQ6"; /* Password: */
+    if (s->step != SASL_STEP_REJECTED)
+        return "";
+    if (s->mechanism == SASL_XOAUTH2)
+        return "eyJzdGF0dXMiOiI0MDEiLCJzY2hlbWVzIjoiYmVhcmVyIn0="; /* {"status":"401","schemes":"bearer"} */
+    return "eyJzdGF0dXMiOiJpbnZhbGlkX3Rva2VuIn0=";                 /* {"status":"invalid_token"} */
+}
+
+enum sasl_result sasl_token_reject(struct sasl *s)
 {
     ENSURE(sasl_has_token(s));
     sasl_wipe(s);
     s->step = SASL_STEP_REJECTED;
-    base64_encode(slice_str(s->mechanism == SASL_XOAUTH2 ? "{\"status\":\"401\",\"schemes\":\"bearer\"}"
-                                                         : "{\"status\":\"invalid_token\"}"),
-                  challenge);
     return SASL_MORE;
 }
 
-static enum sasl_result token_take(struct sasl *s, struct buf *challenge)
+static enum sasl_result token_take(struct sasl *s)
 {
     struct sasl_bearer bearer;
     int rv = s->mechanism == SASL_XOAUTH2 ? sasl_xoauth2_parse(buf_slice(&s->message), &bearer)
@@ -72,7 +82,7 @@ static enum sasl_result token_take(struct sasl *s, struct buf *challenge)
     if (rv != 0)
         return SASL_MALFORMED;
     if (bearer.token.n == 0)
-        return sasl_token_reject(s, challenge);
+        return sasl_token_reject(s);
     s->user = bearer.user;
     s->password = bearer.token;
     s->step = SASL_STEP_READY;
@@ -93,7 +103,7 @@ static enum sasl_result plain_take(struct sasl *s)
 }
 
 /* `message` holds the user name, and after it the password once user.n is known. */
-static enum sasl_result login_user_take(struct sasl *s, struct buf *challenge)
+static enum sasl_result login_user_take(struct sasl *s)
 {
     struct slice user = buf_slice(&s->message);
 
@@ -101,7 +111,6 @@ static enum sasl_result login_user_take(struct sasl *s, struct buf *challenge)
         return SASL_MALFORMED;
     s->user = user;
     s->step = SASL_STEP_LOGIN_PASSWORD;
-    base64_encode(SLICE_LITERAL("Password:"), challenge);
     return SASL_MORE;
 }
 
@@ -118,7 +127,7 @@ static enum sasl_result login_password_take(struct sasl *s, size_t user_n)
     return SASL_READY;
 }
 
-static enum sasl_result response_take(struct sasl *s, struct slice base64, struct buf *challenge)
+static enum sasl_result response_take(struct sasl *s, struct slice base64)
 {
     size_t before = buf_len(&s->message);
 
@@ -133,11 +142,11 @@ static enum sasl_result response_take(struct sasl *s, struct slice base64, struc
     case SASL_STEP_PLAIN:
         return plain_take(s);
     case SASL_STEP_LOGIN_USER:
-        return login_user_take(s, challenge);
+        return login_user_take(s);
     case SASL_STEP_LOGIN_PASSWORD:
         return login_password_take(s, before);
     case SASL_STEP_TOKEN:
-        return token_take(s, challenge);
+        return token_take(s);
     case SASL_STEP_IDLE:
     case SASL_STEP_REJECTED:
     case SASL_STEP_READY:
@@ -153,8 +162,7 @@ static enum sasl_result ended(struct sasl *s, enum sasl_result result)
     return result;
 }
 
-enum sasl_result sasl_start(struct sasl *s, bool tokens, struct slice name, bool has_initial, struct slice initial,
-                            struct buf *challenge)
+enum sasl_result sasl_start(struct sasl *s, bool tokens, struct slice name, bool has_initial, struct slice initial)
 {
     sasl_close(s);
     if (slice_ieq(name, SLICE_LITERAL("PLAIN")))
@@ -171,16 +179,14 @@ enum sasl_result sasl_start(struct sasl *s, bool tokens, struct slice name, bool
     if (has_initial) {
         if (slice_eq(initial, SLICE_LITERAL("=")))
             initial = (struct slice){NULL, 0};
-        return ended(s, response_take(s, initial, challenge));
+        return ended(s, response_take(s, initial));
     }
-    if (s->step == SASL_STEP_LOGIN_USER)
-        base64_encode(SLICE_LITERAL("Username:"), challenge);
     return SASL_MORE;
 }
 
-enum sasl_result sasl_respond(struct sasl *s, struct slice line, struct buf *challenge)
+enum sasl_result sasl_respond(struct sasl *s, struct slice line)
 {
     if (slice_eq(line, SLICE_LITERAL("*")))
         return ended(s, SASL_CANCELED);
-    return ended(s, response_take(s, line, challenge));
+    return ended(s, response_take(s, line));
 }

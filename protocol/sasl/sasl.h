@@ -75,16 +75,16 @@ const char *sasl_mechanisms(bool tokens);
 void sasl_mechanisms_write(bool tokens, const char *prefix, const char *suffix, struct buf *out);
 
 /* Starts over. name: the mechanism, any case. initial: the initial response in base64 when has_initial ("=" is an empty
- * one, RFC 4954 section 4, RFC 9051 6.2.2). The challenge, in base64 and without line end, is appended to challenge for
- * SASL_MORE. Without `tokens`, OAUTHBEARER and XOAUTH2 are unknown. */
-enum sasl_result sasl_start(struct sasl *s, bool tokens, struct slice name, bool has_initial, struct slice initial,
-                            struct buf *challenge);
+ * one, RFC 4954 section 4, RFC 9051 6.2.2). Without `tokens`, OAUTHBEARER and XOAUTH2 are unknown. */
+enum sasl_result sasl_start(struct sasl *s, bool tokens, struct slice name, bool has_initial, struct slice initial);
 /* line: the client's line without its CRLF. */
-enum sasl_result sasl_respond(struct sasl *s, struct slice line, struct buf *challenge);
+enum sasl_result sasl_respond(struct sasl *s, struct slice line);
+/* After SASL_MORE: the challenge, in base64 and without line end. It may be empty. */
+const char *sasl_challenge(const struct sasl *s);
 /* After SASL_READY, once the backend has the credentials: wipes and frees them. Only the mechanism is remembered. */
 void sasl_wipe(struct sasl *s);
-/* The token was denied. Appends the error challenge, and returns SASL_MORE. */
-enum sasl_result sasl_token_reject(struct sasl *s, struct buf *challenge);
+/* The token was denied. Returns SASL_MORE, for the error challenge. */
+enum sasl_result sasl_token_reject(struct sasl *s);
 /* Wipes and frees what the exchange holds; idle again. */
 void sasl_close(struct sasl *s);
 

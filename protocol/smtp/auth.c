@@ -28,16 +28,13 @@ static void auth_succeeded(struct smtp *m)
     smtp_reply(m, 235, "2.7.0", "Authentication successful");
 }
 
-static void exchange_step(struct smtp *m, enum sasl_result result, struct buf *challenge);
+static void exchange_step(struct smtp *m, enum sasl_result result);
 
 /* Counted now: the client may cancel instead of answering the challenge. The last try gets no challenge. */
 static void token_reject(struct smtp *m)
 {
-    struct buf challenge = {0};
-
     m->auth_tries++;
-    exchange_step(m, sasl_token_reject(&m->sasl, &challenge), &challenge);
-    buf_close(&challenge);
+    exchange_step(m, sasl_token_reject(&m->sasl));
 }
 
 static void auth_done(struct backend_op *op)
@@ -81,11 +78,10 @@ static void password_check(struct smtp *m)
     sasl_wipe(&m->sasl);
 }
 
-static void exchange_step(struct smtp *m, enum sasl_result result, struct buf *challenge)
+static void exchange_step(struct smtp *m, enum sasl_result result)
 {
     if (result == SASL_MORE) {
-        struct slice c = buf_slice(challenge);
-        smtp_reply(m, 334, NULL, "%.*s", (int)c.n, c.p ? (const char *)c.p : "");
+        smtp_reply(m, 334, NULL, "%s", sasl_challenge(&m->sasl));
         if (m->mode != SMTP_MODE_AUTH)
             smtp_mode_set(m, SMTP_MODE_AUTH);
         return;
@@ -113,7 +109,6 @@ void smtp_auth_run(struct smtp *m, struct slice arg)
     struct slice mechanism = slice_first(arg, slice_find(arg, ' '));
     struct slice initial = slice_trim(slice_from(arg, mechanism.n));
     bool tokens = backend_accepts_tokens(m->session.backend);
-    struct buf challenge = {0};
 
     if (!smtp_knows_auth(m))
         smtp_reply(m, 502, "5.5.1", "Authentication is not enabled on this port");
@@ -126,16 +121,12 @@ void smtp_auth_run(struct smtp *m, struct slice arg)
     else if (mechanism.n == 0)
         smtp_reply(m, 501, "5.5.4", "Syntax: AUTH mechanism, one of: %s", sasl_mechanisms(tokens));
     else
-        exchange_step(m, sasl_start(&m->sasl, tokens, mechanism, initial.n > 0, initial, &challenge), &challenge);
-    buf_close(&challenge);
+        exchange_step(m, sasl_start(&m->sasl, tokens, mechanism, initial.n > 0, initial));
 }
 
 void smtp_auth_line(struct smtp *m, struct slice line)
 {
-    struct buf challenge = {0};
-
-    exchange_step(m, sasl_respond(&m->sasl, line, &challenge), &challenge);
-    buf_close(&challenge);
+    exchange_step(m, sasl_respond(&m->sasl, line));
 }
 
 void smtp_handover_save(struct session *s, struct handover *h)

@@ -62,11 +62,9 @@ static void bearer_try(struct slice in)
 /* Whatever the client answers to the error challenge, the login fails. */
 static void reject_try(struct sasl *s, struct slice line)
 {
-    struct buf challenge = {0};
-    ENSURE(sasl_token_reject(s, &challenge) == SASL_MORE && buf_len(&challenge) > 0 && buf_len(&s->message) == 0);
-    enum sasl_result r = sasl_respond(s, line, &challenge);
+    ENSURE(sasl_token_reject(s) == SASL_MORE && sasl_challenge(s)[0] && buf_len(&s->message) == 0);
+    enum sasl_result r = sasl_respond(s, line);
     ENSURE(r == SASL_REJECTED || r == SASL_CANCELED);
-    buf_close(&challenge);
 }
 
 static struct slice line_take(struct slice *in)
@@ -81,21 +79,18 @@ static void exchange(struct slice in, struct fuzz_dice *dice)
 {
     static const char *const names[] = {"PLAIN", "plain", "LOGIN", "LoGiN", "CRAM-MD5", "", "OAUTHBEARER", "xoauth2"};
     struct sasl s = {0};
-    struct buf challenge = {0};
     uint32_t name = fuzz_roll(dice, 8);
     bool initial = fuzz_roll(dice, 2);
     bool tokens = fuzz_roll(dice, 4) < 3;
-    enum sasl_result r =
-        sasl_start(&s, tokens, slice_str(names[name]), initial, initial ? line_take(&in) : in, &challenge);
+    enum sasl_result r = sasl_start(&s, tokens, slice_str(names[name]), initial, initial ? line_take(&in) : in);
     ENSURE((r == SASL_UNKNOWN) == (name > 3 && (name < 6 || !tokens)));
     unsigned lines = 0;
     for (; r == SASL_MORE; lines++) {
         ENSURE(lines < 3);
         struct buf nothing = {0};
-        ENSURE(base64_decode(buf_slice(&challenge), 64, &nothing) == 0);
+        ENSURE(base64_decode(slice_str(sasl_challenge(&s)), 64, &nothing) == 0);
         buf_close(&nothing);
-        buf_clear(&challenge);
-        r = sasl_respond(&s, line_take(&in), &challenge);
+        r = sasl_respond(&s, line_take(&in));
     }
     if (r != SASL_READY) {
         ENSURE(s.step == SASL_STEP_IDLE && buf_len(&s.message) == 0);
@@ -107,7 +102,6 @@ static void exchange(struct slice in, struct fuzz_dice *dice)
         ensure_credentials(s.user, s.password);
     }
     sasl_close(&s);
-    buf_close(&challenge);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
