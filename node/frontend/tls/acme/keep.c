@@ -1,5 +1,6 @@
 #include "node/frontend/tls/acme/keep.h"
 
+#include "base/arena_take.h"
 #include "base/log.h"
 #include "node/frontend/tls/acme/acme.h"
 #include "node/core/cluster/writes.h"
@@ -10,34 +11,29 @@ enum { CHANGES_MAX = 64, MAKING_MS = 60 * 1000 };
 
 /* Settings that change together. */
 struct changes {
-    Merlion__Setting all[CHANGES_MAX], *list[CHANGES_MAX];
-    char names[CHANGES_MAX][CERTIFICATE_SETTING_MAX];
+    struct arena arena;
+    Merlion__Setting *list[CHANGES_MAX];
     unsigned n;
 };
 
-/* value: the caller's until they are written; empty: the setting goes. */
-static void change(struct changes *c, const char *name, struct slice value)
+/* Takes the value's content, and closes it. An empty value removes the setting. */
+static void change(struct changes *c, const char *name, struct buf *value)
 {
     ENSURE(c->n < CHANGES_MAX);
-    Merlion__Setting *s = c->list[c->n] = &c->all[c->n];
+    Merlion__Setting *s = c->list[c->n++] = arena_alloc(&c->arena, sizeof *s);
+    struct slice kept = arena_take(&c->arena, value);
     merlion__setting__init(s);
-    snprintf(c->names[c->n], CERTIFICATE_SETTING_MAX, "%s", name);
-    s->name = c->names[c->n++];
-    s->value = (ProtobufCBinaryData){value.n, (uint8_t *)(uintptr_t)value.p};
+    s->name = arena_str(&c->arena, slice_str(name));
+    s->value = (ProtobufCBinaryData){kept.n, (uint8_t *)(uintptr_t)kept.p};
 }
 
-static void trouble_drop(struct changes *c, const char *name)
+/* Removes one of the settings of a name. */
+static void drop(struct changes *c, void (*setting_of)(const char *name, char out[CERTIFICATE_SETTING_MAX]),
+                 const char *name)
 {
     char setting[CERTIFICATE_SETTING_MAX];
-    certificate_trouble_setting(name, setting);
-    change(c, setting, (struct slice){0});
-}
-
-static void rekey_drop(struct changes *c, const char *name)
-{
-    char setting[CERTIFICATE_SETTING_MAX];
-    certificate_rekey_setting(name, setting);
-    change(c, setting, (struct slice){0});
+    setting_of(name, setting);
+    change(c, setting, &(struct buf){0});
 }
 
 /* Only what was written with this round's wish: meanwhile the operator may have changed it, and asked anew. */
@@ -48,10 +44,11 @@ static void trouble_settle(struct keep *k, struct changes *c, const char *name)
     if (store_view_open(k->services->store, &v))
         return;
     if (certificate_trouble_get(v, &k->wish, name, &t))
-        trouble_drop(c, name);
+        drop(c, certificate_trouble_setting, name);
     store_view_close(&v);
 }
 
+/* Also frees them. */
 static int changes_write(struct keep *k, struct changes *c, struct err_detail *e)
 {
     Merlion__Command command = MERLION__COMMAND__INIT;
@@ -60,7 +57,9 @@ static int changes_write(struct keep *k, struct changes *c, struct err_detail *e
     op.set = c->list;
     command.op_case = MERLION__COMMAND__OP_SETTINGS;
     command.settings = &op;
-    return write_command(k->services, &k->waiter, &command, NULL, NULL, e);
+    int r = write_command(k->services, &k->waiter, &command, NULL, NULL, e);
+    arena_close(&c->arena);
+    return r;
 }
 
 /* ---- reading ---- */
@@ -130,18 +129,19 @@ static bool wished(const struct certificates_wish *w, struct slice name)
     return false;
 }
 
-/* acme.names with that one, too, into out, which stays until they are written. */
-static void name_add(struct keep *k, struct changes *c, const char *name, struct buf *out)
+/* Adds the name to acme.names, unless it is there. */
+static void name_add(struct keep *k, struct changes *c, const char *name)
 {
-    struct slice names, one;
-    setting_copy(k, "acme.names", out);
-    names = buf_slice(out);
-    while ((one = certificates_name_next(&names)).n > 0)
-        if (slice_eq(one, slice_str(name)))
-            return;
-    buf_append_str(out, " ");
-    buf_append_str(out, name);
-    change(c, "acme.names", buf_slice(out));
+    struct buf names = {0};
+    bool is_listed = false;
+    setting_copy(k, "acme.names", &names);
+    for (struct slice rest = buf_slice(&names); rest.n > 0 && !is_listed;)
+        is_listed = slice_eq(certificates_name_next(&rest), slice_str(name));
+    if (!is_listed) {
+        buf_printf(&names, " %s", name);
+        change(c, "acme.names", &names);
+    }
+    buf_close(&names);
 }
 
 bool keep_has_unwished(struct keep *k)
@@ -160,36 +160,32 @@ bool keep_has_unwished(struct keep *k)
 
 void keep_unwished_drop(struct keep *k)
 {
-    struct changes *c = mem_zalloc(sizeof *c);
+    struct changes c = {0};
     struct buf names = {0}, left = {0};
     struct slice rest, one;
     struct err_detail e;
-    char name[CERTIFICATE_NAME_MAX + 1], setting[CERTIFICATE_SETTING_MAX];
+    char name[CERTIFICATE_NAME_MAX + 1];
     setting_copy(k, "acme.names", &names);
     rest = buf_slice(&names);
     while ((one = certificates_name_next(&rest)).n > 0) {
-        if (wished(&k->wish, one) || c->n + 7 > CHANGES_MAX) { /* the others go in the next round */
+        if (wished(&k->wish, one) || c.n + 7 > CHANGES_MAX) { /* the others go in the next round */
             buf_append_slice(&left, one);
             buf_append_byte(&left, ' ');
             continue;
         }
         snprintf(name, sizeof name, "%.*s", (int)one.n, (const char *)one.p);
-        certificate_setting(name, setting);
-        change(c, setting, (struct slice){0});
-        trouble_drop(c, name);
-        rekey_drop(c, name);
-        certificate_renewal_setting(name, setting);
-        change(c, setting, (struct slice){0});
+        drop(&c, certificate_setting, name);
+        drop(&c, certificate_trouble_setting, name);
+        drop(&c, certificate_rekey_setting, name);
+        drop(&c, certificate_renewal_setting, name);
     }
-    change(c, "acme.names", buf_slice(&left));
+    change(&c, "acme.names", &left);
     if (k->wish.n == 0) {
-        trouble_drop(c, "*");
-        change(c, "acme.account", (struct slice){0});
+        drop(&c, certificate_trouble_setting, "*");
+        change(&c, "acme.account", &(struct buf){0});
     }
-    changes_write(k, c, &e);
+    changes_write(k, &c, &e);
     buf_close(&names);
-    buf_close(&left);
-    mem_free(c);
 }
 
 /* ---- the account ---- */
@@ -220,19 +216,16 @@ static void key_seal(struct keep *k, const char *setting, const struct acme_key 
 
 int keep_account(struct keep *k, const struct acme_key *key, struct err_detail *e)
 {
-    struct changes *c = mem_zalloc(sizeof *c);
+    struct changes c = {0};
     struct buf sealed = {0}, thumbprint = {0}, value = {0};
     key_seal(k, "acme.account", key, &sealed);
     acme_key_thumbprint(key, &thumbprint);
     const struct certificates_account a = {slice_str(k->wish.directory), buf_slice(&thumbprint), buf_slice(&sealed)};
     certificates_account_write(&a, &value);
-    change(c, "acme.account", buf_slice(&value));
-    int r = changes_write(k, c, e);
+    change(&c, "acme.account", &value);
     buf_close(&sealed);
     buf_close(&thumbprint);
-    buf_close(&value);
-    mem_free(c);
-    return r;
+    return changes_write(k, &c, e);
 }
 
 int keep_eab(struct keep *k, struct certificates_eab *eab_r, struct buf *mac_key)
@@ -271,17 +264,14 @@ bool keep_chain(struct keep *k, const char *name, struct buf *out, int64_t *due_
 
 int keep_renewal(struct keep *k, const char *name, uint64_t chain_mark, int64_t due_ms)
 {
-    struct changes *c = mem_zalloc(sizeof *c);
+    struct changes c = {0};
     struct buf value = {0};
     struct err_detail e;
     char setting[CERTIFICATE_SETTING_MAX];
     certificate_renewal_setting(name, setting);
     certificate_renewal_write(chain_mark, due_ms, &value);
-    change(c, setting, buf_slice(&value));
-    int r = changes_write(k, c, &e);
-    buf_close(&value);
-    mem_free(c);
-    return r;
+    change(&c, setting, &value);
+    return changes_write(k, &c, &e);
 }
 
 int keep_key(struct keep *k, const char *name, struct acme_key **key_r)
@@ -310,8 +300,8 @@ int keep_key(struct keep *k, const char *name, struct acme_key **key_r)
 int keep_certificate(struct keep *k, const char *name, const struct acme_key *key, const struct acme_certificate *made,
                      struct slice chain, struct err_detail *e)
 {
-    struct changes *c = mem_zalloc(sizeof *c);
-    struct buf sealed = {0}, value = {0}, names = {0};
+    struct changes c = {0};
+    struct buf sealed = {0}, value = {0};
     char setting[CERTIFICATE_SETTING_MAX];
     certificate_setting(name, setting);
     key_seal(k, setting, key, &sealed);
@@ -321,18 +311,14 @@ int keep_certificate(struct keep *k, const char *name, const struct acme_key *ke
         .key = buf_slice(&sealed),
         .chain = chain};
     certificate_write(&kept, &value);
-    change(c, setting, buf_slice(&value));
+    change(&c, setting, &value);
     if (k->new_key) /* else who asked for one amid this order gets it with the next */
-        rekey_drop(c, name);
-    trouble_settle(k, c, name);
-    trouble_settle(k, c, "*");
-    name_add(k, c, name, &names);
-    int r = changes_write(k, c, e);
+        drop(&c, certificate_rekey_setting, name);
+    trouble_settle(k, &c, name);
+    trouble_settle(k, &c, "*");
+    name_add(k, &c, name);
     buf_close(&sealed);
-    buf_close(&value);
-    buf_close(&names);
-    mem_free(c);
-    return r;
+    return changes_write(k, &c, e);
 }
 
 /* False: nobody wants to hear of it any more. */
@@ -350,28 +336,26 @@ static bool failures_get(struct keep *k, const char *name, uint64_t *n_r)
     return holds;
 }
 
+static void trouble_add(struct keep *k, struct changes *c, const char *name, const struct certificate_trouble *t)
+{
+    struct buf value = {0};
+    char setting[CERTIFICATE_SETTING_MAX];
+    certificate_trouble_write(&k->wish, t, &value);
+    certificate_trouble_setting(name, setting);
+    change(c, setting, &value);
+}
+
 /* As if it had failed once more, but for the number and the reason. */
 int keep_making(struct keep *k, const char *name, struct err_detail *e)
 {
-    struct changes *c = mem_zalloc(sizeof *c);
-    struct buf value = {0}, names = {0};
-    char setting[CERTIFICATE_SETTING_MAX];
-    uint64_t failures;
-    int r = ERR_CANCELED; /* the operator wants something else by now */
-    if (failures_get(k, name, &failures)) {
-        const struct certificate_trouble t = {.failures = failures,
-                                              .next_ms = replication_trusted_ms(k->services->replication) + MAKING_MS,
-                                              .why = SLICE_LITERAL("the CA is issuing the certificate")};
-        certificate_trouble_write(&k->wish, &t, &value);
-        certificate_trouble_setting(name, setting);
-        change(c, setting, buf_slice(&value));
-        name_add(k, c, name, &names);
-        r = changes_write(k, c, e);
-    }
-    buf_close(&value);
-    buf_close(&names);
-    mem_free(c);
-    return r;
+    struct changes c = {0};
+    struct certificate_trouble t = {.why = SLICE_LITERAL("the CA is issuing the certificate")};
+    if (!failures_get(k, name, &t.failures))
+        return ERR_CANCELED; /* the operator wants something else by now */
+    t.next_ms = replication_trusted_ms(k->services->replication) + MAKING_MS;
+    trouble_add(k, &c, name, &t);
+    name_add(k, &c, name);
+    return changes_write(k, &c, e);
 }
 
 int keep_trouble(struct keep *k, const char *name, unsigned retry_s, const char *why)
@@ -379,27 +363,20 @@ int keep_trouble(struct keep *k, const char *name, unsigned retry_s, const char 
     uint64_t failures;
     if (!failures_get(k, name, &failures))
         return 0;
-    struct changes *c = mem_zalloc(sizeof *c);
-    struct buf value = {0}, names = {0};
+    struct changes c = {0};
     struct err_detail e;
-    char setting[CERTIFICATE_SETTING_MAX];
     struct certificate_trouble t = {.failures = failures + 1, .why = slice_str(why)};
     int64_t rest = acme_rest_ms(t.failures), asked = (int64_t)retry_s * 1000;
     rest = rest > asked ? rest : asked;
     t.next_ms = replication_trusted_ms(k->services->replication) + rest;
     log_event(LOG_WARN, "no new certificate", LOG_S("name", name), LOG_S("why", why), LOG_I("next_try_s", rest / 1000));
-    certificate_trouble_write(&k->wish, &t, &value);
-    certificate_trouble_setting(name, setting);
-    change(c, setting, buf_slice(&value));
+    trouble_add(k, &c, name, &t);
     if (strcmp(name, "*") != 0) { /* the authority answers */
-        trouble_settle(k, c, "*");
-        name_add(k, c, name, &names);
+        trouble_settle(k, &c, "*");
+        name_add(k, &c, name);
     }
-    int r = changes_write(k, c, &e);
+    int r = changes_write(k, &c, &e);
     if (r)
         log_event(LOG_WARN, "the cluster has no note of that", LOG_S("why", e.text));
-    buf_close(&value);
-    buf_close(&names);
-    mem_free(c);
     return r;
 }
