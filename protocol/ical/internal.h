@@ -2,6 +2,7 @@
 #ifndef PROTOCOL_ICAL_INTERNAL_H
 #define PROTOCOL_ICAL_INTERNAL_H
 
+#include "base/arena_take.h"
 #include "protocol/ical/tree.h"
 
 /* Takes a physical line off `rest`, and returns it without its end. */
@@ -11,8 +12,6 @@ void ical_link(struct ical_node *parent, struct ical_node *previous, struct ical
 /* Drops the original bytes of a node and of its ancestors. */
 void ical_touch(struct ical_node *node);
 void ical_name_split(struct ical_node *property, struct slice name);
-/* Moves a buffer's content into the arena, and closes it. */
-struct slice ical_keep(struct arena *a, struct buf *text);
 /* Appends valid UTF-8 without control characters. Each character of `special` becomes `mark` and the corresponding one of
  * `codes`. Any line break counts as "\n". */
 void ical_encode(struct slice text, const char *special, char mark, const char *codes, struct buf *out);

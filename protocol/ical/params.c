@@ -3,6 +3,8 @@
  *   param = param-name "=" param-value *("," param-value) */
 #include "protocol/ical/internal.h"
 
+#include "base/text.h"
+
 static size_t skip_to(struct slice s, size_t at, uint8_t one, uint8_t other)
 {
     while (at < s.n && s.p[at] != one && s.p[at] != other)
@@ -34,11 +36,7 @@ static struct slice between(struct slice s, size_t start, size_t end)
 
 static struct slice bare_word_name(struct slice word)
 {
-    static const char *const encodings[] = {"QUOTED-PRINTABLE", "BASE64", "8BIT", "7BIT"};
-    for (size_t i = 0; i < sizeof encodings / sizeof encodings[0]; i++)
-        if (slice_ieq(word, slice_str(encodings[i])))
-            return SLICE_LITERAL("ENCODING");
-    return SLICE_LITERAL("TYPE");
+    return slice_str(words_have("QUOTED-PRINTABLE BASE64 8BIT 7BIT", word) ? "ENCODING" : "TYPE");
 }
 
 /* Leaves the value encoded. it->at is at the ";" or "," before the next one. */
@@ -115,7 +113,7 @@ static void params_rewrite(struct ical_node *property, const char *name, bool re
         param_write(name, *value, &text);
     if (!slice_eq(buf_slice(&text), property->params))
         ical_touch(property);
-    property->params = ical_keep(property->arena, &text);
+    property->params = arena_take(property->arena, &text);
 }
 
 void ical_param_set(struct ical_node *property, const char *name, struct slice value)

@@ -43,7 +43,7 @@ static struct slice unfolded_take(struct parser *p, bool soft_breaks)
     if (!joined.base)
         return line;
     buf_append_slice(&joined, line);
-    return ical_keep(p->arena, &joined);
+    return arena_take(p->arena, &joined);
 }
 
 /* Drops a quote that is never closed. It could pair with one that an edit adds, and so turn text into syntax. */
@@ -57,7 +57,7 @@ static struct slice params_balanced(struct arena *a, struct slice params)
     struct buf text = {0};
     buf_append(&text, params.p, at);
     buf_append_slice(&text, slice_from(params, at + 1));
-    return ical_keep(a, &text);
+    return arena_take(a, &text);
 }
 
 static void line_split(struct slice line, struct ical_node *node)

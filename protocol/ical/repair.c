@@ -76,5 +76,5 @@ struct slice ical_repair(struct arena *a, struct slice text)
         else
             r.empty_lines++;
     }
-    return ical_keep(a, &r.out);
+    return arena_take(a, &r.out);
 }

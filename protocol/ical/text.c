@@ -3,13 +3,6 @@
 #include "protocol/ical/internal.h"
 #include "protocol/mime/transfer.h"
 
-struct slice ical_keep(struct arena *a, struct buf *text)
-{
-    struct slice kept = arena_copy(a, buf_slice(text));
-    buf_close(text);
-    return kept;
-}
-
 void ical_encode(struct slice text, const char *special, char mark, const char *codes, struct buf *out)
 {
     for (int n; text.n > 0; text = slice_from(text, n > 0 ? (size_t)n : 1)) {
@@ -70,7 +63,7 @@ struct slice ical_text(const struct ical_node *property)
     transfer_feed(&t, text, &decoded);
     transfer_end(&t, &decoded);
     transfer_close(&t);
-    return ical_keep(property->arena, &decoded);
+    return arena_take(property->arena, &decoded);
 }
 
 struct slice ical_split(struct slice *rest, uint8_t separator)

@@ -170,7 +170,7 @@ void ical_value_set(struct ical_node *property, struct slice value)
     if (slice_eq(property->value, value))
         return;
     ical_encode(value, "", 0, "", &clean);
-    property->value = ical_keep(property->arena, &clean);
+    property->value = arena_take(property->arena, &clean);
     ical_touch(property);
 }
 
@@ -196,7 +196,7 @@ static struct slice escaped(struct arena *a, struct slice text)
 {
     struct buf value = {0};
     ical_escape(text, &value);
-    return ical_keep(a, &value);
+    return arena_take(a, &value);
 }
 
 struct ical_node *ical_add_text(struct ical_node *component, const char *name, struct slice text)

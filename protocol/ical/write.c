@@ -59,5 +59,5 @@ struct slice ical_written(const struct ical_node *node)
 {
     struct buf text = {0};
     ical_write(node, &text);
-    return node ? ical_keep(node->arena, &text) : slice_make(NULL, 0);
+    return node ? arena_take(node->arena, &text) : slice_make(NULL, 0);
 }
