@@ -2,7 +2,7 @@
 #ifndef PROTOCOL_JWT_INTERNAL_H
 #define PROTOCOL_JWT_INTERNAL_H
 
-#include "base/json.h"
+#include "base/json_string.h"
 #include "protocol/jwt/jwt.h"
 
 #include <openssl/evp.h>
@@ -32,12 +32,6 @@ struct jwks {
 
 /* The size of a curve's coordinates, and of each half of its signatures, in bytes. */
 size_t jwk_coordinate_size(enum jwk_type type);
-
-static inline bool member_is(const json_t *object, const char *name, const char *value)
-{
-    const char *text = json_get_string(object, name);
-    return text && strcmp(text, value) == 0;
-}
 
 static inline bool array_has(const json_t *array, const char *value)
 {

@@ -99,15 +99,16 @@ static bool type_read(const json_t *jwk, enum jwk_type *type_r)
 {
     *type_r = JWK_RSA;
     for (enum jwk_type type = JWK_P256; type <= JWK_ED25519; type++)
-        if (member_is(jwk, "kty", type == JWK_ED25519 ? "OKP" : "EC") && member_is(jwk, "crv", curves[type].name))
+        if (json_member_is(jwk, "kty", type == JWK_ED25519 ? "OKP" : "EC") &&
+            json_member_is(jwk, "crv", curves[type].name))
             *type_r = type;
-    return *type_r != JWK_RSA || member_is(jwk, "kty", "RSA");
+    return *type_r != JWK_RSA || json_member_is(jwk, "kty", "RSA");
 }
 
 static bool is_for_signatures(const json_t *jwk)
 {
     const json_t *operations = json_object_get(jwk, "key_ops");
-    return (!json_object_get(jwk, "use") || member_is(jwk, "use", "sig")) &&
+    return (!json_object_get(jwk, "use") || json_member_is(jwk, "use", "sig")) &&
            (!operations || array_has(operations, "verify"));
 }
 
