@@ -3,6 +3,7 @@
 
 #include "base/utf8.h"
 #include "protocol/mime/date.h"
+#include "protocol/mime/quote.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
 #include "protocol/mime/words.h"
@@ -158,17 +159,10 @@ static void local_part_write(struct slice local, struct buf *out)
     bool is_quoted = false;
     for (size_t i = 0; i < local.n; i++)
         is_quoted |= local.p[i] <= ' ' || strchr("()<>[]:;@\\,\"", local.p[i]);
-    if (!is_quoted) {
+    if (is_quoted)
+        quote_write(out, local);
+    else
         buf_append_slice(out, local);
-        return;
-    }
-    buf_append_byte(out, '"');
-    for (size_t i = 0; i < local.n; i++) {
-        if (local.p[i] == '"' || local.p[i] == '\\')
-            buf_append_byte(out, '\\');
-        buf_append_byte(out, local.p[i]);
-    }
-    buf_append_byte(out, '"');
 }
 
 json_t *jmap_address_json(const struct mime_address *a)

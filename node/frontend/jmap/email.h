@@ -17,6 +17,7 @@ json_t *jmap_email_warning(struct jmap_call *c, const struct store_email *e);
 
 /* ---- email_get.c ---- */
 
+json_t *jmap_email_keywords(const struct store_email *e);
 bool jmap_email_get_check(struct jmap_call *c, const json_t *wanted);
 /* Also for other methods, in which it ignores the arguments and c->data. */
 json_t *jmap_email_get(struct jmap_call *c, const char *id, const json_t *wanted);

@@ -38,7 +38,7 @@ static json_t *mailbox_ids_json(struct jmap_call *c, const struct store_email *e
     return set;
 }
 
-static json_t *keywords_json(const struct store_email *e)
+json_t *jmap_email_keywords(const struct store_email *e)
 {
     json_t *set = json_object();
     for (unsigned i = 0; i < e->keyword_n; i++)
@@ -56,7 +56,7 @@ static json_t *metadata_json(struct jmap_call *c, const struct store_email *e, c
     if (jmap_wants(wanted, "mailboxIds"))
         json_object_set_new_nocheck(email, "mailboxIds", mailbox_ids_json(c, e));
     if (jmap_wants(wanted, "keywords"))
-        json_object_set_new_nocheck(email, "keywords", keywords_json(e));
+        json_object_set_new_nocheck(email, "keywords", jmap_email_keywords(e));
     if (jmap_wants(wanted, "size"))
         json_object_set_new_nocheck(email, "size", json_integer((json_int_t)e->size));
     if (jmap_wants(wanted, "receivedAt"))

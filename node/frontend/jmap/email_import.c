@@ -114,14 +114,6 @@ static bool from_state_check(struct jmap_call *c, uint64_t from)
     return jmap_state_check(c, "ifFromInState", state.text);
 }
 
-static void keywords_inherit(json_t *values, const struct store_email *original)
-{
-    json_t *keywords = json_object();
-    for (unsigned i = 0; i < original->keyword_n; i++)
-        json_object_setn_new(keywords, (const char *)original->keywords[i].p, original->keywords[i].n, json_true());
-    json_object_set_new(values, "keywords", keywords);
-}
-
 static void email_copy(struct jmap_call *c, struct jmap_change *change)
 {
     uint64_t from = jmap_account_parse(jmap_view(c), jmap_arg_string(c, "fromAccountId"));
@@ -133,7 +125,7 @@ static void email_copy(struct jmap_call *c, struct jmap_change *change)
         return;
     }
     if (!json_object_get(change->values, "keywords"))
-        keywords_inherit(change->values, &original);
+        json_object_set_new(change->values, "keywords", jmap_email_keywords(&original));
     Merlion__EmailChange *e = jmap_email_create_begin(c, change);
     if (!e)
         return;

@@ -275,10 +275,7 @@ static void inbox_add(struct target *t, struct store_view *v, const json_t *subs
 {
     char id[JMAP_ID_SIZE];
     const json_t *names = json_object_get(subscription, "types");
-    bool is_wanted = false;
-    for (size_t i = 0; i < json_array_size(names); i++)
-        is_wanted |= slice_eq(json_slice(json_array_get(names, i)), SLICE_LITERAL(PUSH_INBOX_TYPE));
-    if (!is_wanted || store_email_ready(v, t->account) != 0)
+    if (!jmap_strings_have(names, PUSH_INBOX_TYPE) || store_email_ready(v, t->account) != 0)
         return;
     const json_t *sent = json_object_get(t->sent, jmap_account_id(v, t->account, id));
     int64_t since_ms = jmap_push_credential(subscription, t->account).issued_ms;

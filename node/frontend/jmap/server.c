@@ -1,6 +1,7 @@
 /* The routes of the JMAP server, CORS, and what all its requests share. Requests arrive on the workers. */
 #include "base/mem.h"
 #include "base/percent.h"
+#include "base/split.h"
 #include "node/frontend/jmap/internal.h"
 #include "node/frontend/jmap/push.h"
 #include "node/frontend/jmap/unwrap.h"
@@ -33,18 +34,16 @@ static const char *decoded(struct jmap_context *x, struct slice text)
 
 const char *jmap_segment_take(struct jmap_context *x, struct slice *path)
 {
-    struct slice segment = slice_first(*path, slice_find(*path, '/'));
-    *path = slice_from(*path, segment.n + 1);
-    return decoded(x, segment);
+    return decoded(x, split_next(path, '/'));
 }
 
 /* A plus sign stays, as in "image/svg+xml": the URL comes from a template, not from a form. */
 const char *jmap_parameter(struct jmap_context *x, const char *name)
 {
-    for (struct slice rest = x->request.http->query; rest.n; rest = slice_from(rest, slice_find(rest, '&') + 1)) {
-        struct slice pair = slice_first(rest, slice_find(rest, '&'));
-        if (slice_eq(slice_first(pair, slice_find(pair, '=')), slice_str(name)))
-            return decoded(x, slice_from(pair, strlen(name) + 1));
+    for (struct slice rest = x->request.http->query; rest.n;) {
+        struct slice pair = split_next(&rest, '&');
+        if (slice_eq(split_next(&pair, '='), slice_str(name)))
+            return decoded(x, pair);
     }
     return NULL;
 }
