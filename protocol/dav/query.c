@@ -8,11 +8,6 @@ struct reading {
     const char *failure;
 };
 
-static bool attribute_is(const struct xml_node *node, const char *name, const char *value)
-{
-    return slice_eq(slice_str(xml_attribute(node, name)), slice_str(value));
-}
-
 static bool bound_read(const char *text, int64_t *s_r)
 {
     struct ical_time time;
@@ -48,11 +43,11 @@ static void text_read(struct reading *g, const struct xml_node *node, struct ica
     const char *collation = xml_attribute(node, "collation");
     bool is_known = !xml_attribute(node, "match-type");
     f->text = node->text;
-    f->negate = attribute_is(node, "negate-condition", "yes");
+    f->negate = xml_attribute_is(node, "negate-condition", "yes");
     f->collation = g->is_card ? ICAL_UNICODE_CASEMAP : ICAL_ASCII_CASEMAP;
     for (unsigned i = 0; !is_known && i < sizeof matches / sizeof *matches; i++) {
         f->match = i;
-        is_known = attribute_is(node, "match-type", matches[i]);
+        is_known = xml_attribute_is(node, "match-type", matches[i]);
     }
     if (!is_known || f->text.n > DAV_MATCH_BYTES_MAX)
         g->failure = invalid(g);
@@ -79,7 +74,7 @@ static struct ical_filter *filter_new(struct reading *g, const struct xml_node *
     f->kind = kind;
     f->name = slice_str(xml_is(node, "CR:filter") ? "VCARD" : xml_attribute(node, "name"));
     f->is_not_defined = xml_child(node, g->is_card ? "CR:is-not-defined" : "C:is-not-defined");
-    f->any_of = g->is_card ? !attribute_is(node, "test", "allof") : attribute_is(node, "test", "anyof");
+    f->any_of = g->is_card ? !xml_attribute_is(node, "test", "allof") : xml_attribute_is(node, "test", "anyof");
     if (kind == ICAL_FILTER_TEXT)
         text_read(g, node, f);
     if (++g->nodes > ICAL_FILTER_NODES_MAX || (kind == ICAL_FILTER_TIME && !dav_range_read(node, &f->range)))
@@ -111,7 +106,7 @@ static struct ical_selection *selection_new(struct reading *g, const struct xml_
     s->is_component = is_card || xml_is(node, "C:comp");
     s->all_properties = xml_child(node, "C:allprop");
     s->all_components = xml_child(node, "C:allcomp");
-    s->no_value = attribute_is(node, "novalue", "yes");
+    s->no_value = xml_attribute_is(node, "novalue", "yes");
     XML_EACH(child, node, NULL)
         if ((xml_is(child, "C:comp") || xml_is(child, "C:prop") || xml_is(child, "CR:prop")) &&
             ++g->nodes <= ICAL_FILTER_NODES_MAX) {

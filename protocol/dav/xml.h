@@ -43,7 +43,8 @@ bool xml_is(const struct xml_node *node, const char *name);
 const struct xml_node *xml_child(const struct xml_node *node, const char *name);
 const struct xml_node *xml_next(const struct xml_node *node, const char *name);
 const char *xml_attribute(const struct xml_node *node, const char *name); /* NULL: there is none */
-struct slice xml_value(const struct xml_node *node);                      /* its text without surrounding white space */
+bool xml_attribute_is(const struct xml_node *node, const char *name, const char *value);
+struct slice xml_value(const struct xml_node *node); /* its text without surrounding white space */
 #define XML_EACH(child, parent, name)                                                                                  \
     for (const struct xml_node *(child) = xml_child(parent, name); (child); (child) = xml_next(child, name))
 

@@ -233,6 +233,11 @@ const char *xml_attribute(const struct xml_node *node, const char *name)
     return NULL;
 }
 
+bool xml_attribute_is(const struct xml_node *node, const char *name, const char *value)
+{
+    return slice_eq(slice_str(xml_attribute(node, name)), slice_str(value));
+}
+
 struct slice xml_value(const struct xml_node *node)
 {
     struct slice text = node && node->text.n ? node->text : SLICE_LITERAL("");

@@ -51,16 +51,11 @@ static void principal_respond(struct dav_request *r, uint64_t account, enum dav_
         dav_response_put(r, &principal, r->xml);
 }
 
-static bool attribute_is(const struct xml_node *node, const char *name, const char *value)
-{
-    return slice_eq(slice_str(xml_attribute(node, name)), slice_str(value));
-}
-
 static void criterion_add(struct search *s, unsigned fields, const struct xml_node *match)
 {
     struct store_account a;
-    struct criterion c = {fields, xml_value(match), attribute_is(match, "match-type", "starts-with"),
-                          attribute_is(match, "match-type", "equals"), 0};
+    struct criterion c = {fields, xml_value(match), xml_attribute_is(match, "match-type", "starts-with"),
+                          xml_attribute_is(match, "match-type", "equals"), 0};
     if (++s->criterion_n > CRITERIA_MAX)
         return;
     if (fields & FIELD_ADDRESS && slice_istarts(c.text, SLICE_LITERAL("mailto:")))
@@ -130,7 +125,7 @@ static unsigned field_of(const struct xml_node *property)
 void dav_principal_property_search(struct dav_request *r)
 {
     struct search s = {
-        .request = r, .any_of = attribute_is(r->xml, "test", "anyof"), .type = xml_attribute(r->xml, "type")};
+        .request = r, .any_of = xml_attribute_is(r->xml, "test", "anyof"), .type = xml_attribute(r->xml, "type")};
     XML_EACH(search, r->xml, "D:property-search") {
         XML_EACH(property, xml_child(search, "D:prop"), NULL) {
             criterion_add(&s, field_of(property), xml_child(search, "D:match"));
@@ -148,7 +143,7 @@ void dav_principal_token_search(struct dav_request *r)
                                            {"resource", "RESOURCE"}};
     struct search s = {.request = r};
     for (size_t i = 0; i < sizeof types / sizeof *types; i++)
-        if (attribute_is(r->xml, "context", types[i][0]))
+        if (xml_attribute_is(r->xml, "context", types[i][0]))
             s.type = types[i][1];
     XML_EACH(token, r->xml, "CS:search-token") {
         criterion_add(&s, FIELD_NAME | FIELD_ADDRESS, token);
