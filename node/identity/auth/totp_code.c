@@ -1,6 +1,7 @@
 /* TOTP codes, and the forms in which an authenticator app takes a secret. */
 #include "node/identity/auth/totp_code.h"
 
+#include "base/domain_part.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/percent.h"
@@ -41,10 +42,7 @@ void totp_base32(struct slice in, char *out)
 void totp_uri(struct slice address, const char *secret, struct buf *out)
 {
     static const char keep[] = "abcdefghijklmnopqrstuvwxyz0123456789-._";
-    size_t at = address.n;
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
-    struct slice domain = slice_from(address, at);
+    struct slice domain = domain_part_or_all(address);
 
     buf_append_str(out, "otpauth://totp/");
     percent_encode(domain, keep, out);

@@ -1,5 +1,6 @@
 #include "node/identity/directory/domain_tenure.h"
 
+#include "base/domain_part.h"
 #include "node/core/runtime/address.h"
 #include "store/arrival.h"
 #include "store/domains.h"
@@ -8,10 +9,7 @@
 
 static struct slice name_of(struct slice address_or_domain, char name[ADDRESS_TEXT_MAX])
 {
-    size_t at = address_or_domain.n;
-    while (at > 0 && address_or_domain.p[at - 1] != '@')
-        at--;
-    address_ascii(slice_from(address_or_domain, at), name);
+    address_ascii(domain_part_or_all(address_or_domain), name);
     for (char *c = name; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     return slice_str(name);

@@ -2,6 +2,7 @@
 #include "node/identity/directory/ldap/service.h"
 
 #include "base/clock.h"
+#include "base/domain_part.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "node/core/cluster/problems.h"
@@ -157,10 +158,7 @@ static int connection_configure(struct connection *c, struct slice stored)
 static struct slice account_domain(struct store_view *v, uint64_t id)
 {
     struct store_account account;
-    if (store_account_get(v, id, &account) != 0)
-        return SLICE_LITERAL("");
-    const uint8_t *at = memrchr(account.address.p, '@', account.address.n);
-    return at ? slice_from(account.address, (size_t)(at - account.address.p) + 1) : SLICE_LITERAL("");
+    return store_account_get(v, id, &account) == 0 ? domain_part(account.address) : SLICE_LITERAL("");
 }
 
 static int state_read(struct login *l, struct store_view *v)

@@ -9,6 +9,7 @@
 #include "node/identity/directory/oidc/authorization.h"
 #include "node/identity/directory/oidc/check.h"
 #include "node/identity/directory/oidc/probe.h"
+#include "store/attribute_value.h"
 #include "store/attributes.h"
 
 #include <pthread.h>
@@ -53,9 +54,7 @@ static bool post(struct oidc_service *s, struct task *task)
 /* Empty if the domain has none. */
 static struct slice configuration_of(struct store_view *v, struct slice domain)
 {
-    struct slice stored;
-    store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_OIDC), &stored);
-    return stored;
+    return attribute_value(v, owner_domain(domain), ATTRIBUTE_OIDC);
 }
 
 /* ---- whether any domain has a provider ---- */

@@ -102,14 +102,6 @@ struct planner {
     size_t list_work; /* memberships that were expanded */
 };
 
-/* Takes the next address off an alias's targets. */
-static inline struct slice target_next(struct slice *targets)
-{
-    struct slice target = slice_first(*targets, slice_find(*targets, 0));
-    *targets = slice_from(*targets, target.n + 1);
-    return target;
-}
-
 static inline bool place_is(const struct place *place, const char *kind)
 {
     return place->kind && strcmp(place->kind, kind) == 0;

@@ -3,6 +3,7 @@
  * A list names its users directly, however deeply its groups are nested, so cycles in the directory do not reach the store. */
 #include "base/hash.h"
 #include "base/order.h"
+#include "base/split.h"
 #include "node/identity/auth/account_kind.h"
 #include "node/identity/directory/sync/internal.h"
 #include "store/lists.h"
@@ -57,7 +58,7 @@ static bool set_has(const struct buf *set, const char *address)
 static bool targets_equal(struct slice stored, const char *const *targets, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        if (!slice_eq(target_next(&stored), slice_str(targets[i])))
+        if (!slice_eq(split_next(&stored, '\0'), slice_str(targets[i])))
             return false;
     return stored.n == 0;
 }
@@ -184,10 +185,10 @@ static void stored_member_add(struct planner *p, struct slice target, struct buf
 static void stored_members(struct planner *p, const struct place *list, struct buf *set)
 {
     for (struct slice rest = list->targets; rest.n;) {
-        struct slice target = target_next(&rest);
+        struct slice target = split_next(&rest, '\0');
         const struct place *part = hash_table_get(&p->places, target);
         for (struct slice in = part && place_is(part, DIRECTORY_ALIAS_PART) ? part->targets : target; in.n;)
-            stored_member_add(p, target_next(&in), set);
+            stored_member_add(p, split_next(&in, '\0'), set);
     }
     set_sort(set);
 }

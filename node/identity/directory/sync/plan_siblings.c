@@ -4,6 +4,7 @@
  * may lead to the entry's account in a sibling, and that account may be moved here. Only administrators of the cluster can
  * configure a directory, so neither a customer nor a directory can make two domains siblings. */
 #include "base/json.h"
+#include "base/text.h"
 #include "node/identity/directory/sync/internal.h"
 
 static bool is_same(const json_t *a, const json_t *b, const char *key)
@@ -28,11 +29,7 @@ static size_t servers_shared(const json_t *a, const json_t *b)
 /* Whoever may create an entry can choose a value such as uid, but none of these. NULL is the preset's. */
 static bool is_assigned_by_server(const char *attribute)
 {
-    static const char *const names[] = {"entryUUID", "objectGUID", "ipaUniqueID", "nsUniqueId"};
-    for (size_t i = 0; attribute && i < sizeof names / sizeof *names; i++)
-        if (slice_ieq(slice_str(attribute), slice_str(names[i])))
-            return true;
-    return !attribute;
+    return !attribute || words_have("entryUUID objectGUID ipaUniqueID nsUniqueId", slice_str(attribute));
 }
 
 static void sibling_consider(struct planner *p, struct slice domain, const json_t *ours, const json_t *theirs)

@@ -1,4 +1,5 @@
 /* Loads a domain's accounts and aliases into the planner. */
+#include "base/split.h"
 #include "node/identity/directory/sync/internal.h"
 #include "store/domains.h"
 #include "store/sieve.h"
@@ -132,7 +133,7 @@ static struct place *target_without_detail(struct planner *p, struct slice targe
 static void referrers_add(struct planner *p, struct slice targets, struct referrer referrer)
 {
     while (targets.n) {
-        struct slice target = target_next(&targets);
+        struct slice target = split_next(&targets, '\0');
         struct place *place = planner_target(p, target);
         place = place ? place : target_without_detail(p, target);
         if (!place || !place->user)
