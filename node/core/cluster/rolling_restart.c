@@ -149,18 +149,10 @@ static bool installed_check(struct restarter *r, json_t *run, json_t *own)
     return false;
 }
 
-static void status_got(struct task *t)
-{
-    container_of(t, struct restarter, status.task)->waiter.away--;
-}
-
 /* NULL: this node is stopping. */
 static const struct member_status *status_ask(struct restarter *r)
 {
-    r->status = (struct replication_status){.task.run = status_got, .home = &r->waiter.home, .timeout_ms = WAIT_MS};
-    r->waiter.away++;
-    replication_status(r->services->replication, &r->status);
-    waiter_wait(&r->waiter);
+    status_wait(r->services, &r->waiter, WAIT_MS, &r->status);
     return stop_member_find(&r->status, NULL);
 }
 

@@ -43,16 +43,11 @@ int write_setting(struct services *s, struct waiter *w, const char *name, struct
     return write_command(s, w, &set.command, NULL, NULL, e);
 }
 
-static void barrier_passed(struct task *t)
-{
-    container_of(container_of(t, struct read_barrier, task)->home, struct waiter, home)->away--;
-}
-
 int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e)
 {
     struct waiter w;
     struct read_barrier barrier = {
-        .task.run = barrier_passed, .home = &w.home, .deadline_ms = clock_steady_ms() + wait_ms};
+        .task.run = waiter_back, .home = &w.home, .deadline_ms = clock_steady_ms() + wait_ms};
     waiter_init(&w);
     w.away = 1;
     replication_read(s->replication, &barrier);
@@ -61,14 +56,9 @@ int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e
     return barrier.status ? err_set(e, ERR_UNAVAILABLE, "the cluster has no quorum") : 0;
 }
 
-static void zone_barrier_passed(struct task *t)
-{
-    container_of(container_of(t, struct zone_barrier, task)->home, struct waiter, home)->away--;
-}
-
 int zone_barrier_wait(struct services *s, struct waiter *w, struct err_detail *e)
 {
-    struct zone_barrier barrier = {.task.run = zone_barrier_passed, .home = &w->home};
+    struct zone_barrier barrier = {.task.run = waiter_back, .home = &w->home};
     if (replication_zone_index(s->replication) == UINT64_MAX)
         return 0;
     /* The leader tells the zone index at once only to followers that have recently read or written. */
@@ -83,17 +73,19 @@ int zone_barrier_wait(struct services *s, struct waiter *w, struct err_detail *e
                : 0;
 }
 
-static void put_back(struct task *t)
+void status_wait(struct services *s, struct waiter *w, unsigned timeout_ms, struct replication_status *status_r)
 {
-    container_of(t, struct write_body, put.task)->waiter->away--;
+    *status_r = (struct replication_status){.task.run = waiter_back, .home = &w->home, .timeout_ms = timeout_ms};
+    w->away++;
+    replication_status(s->replication, status_r);
+    waiter_wait(w);
 }
 
 void write_body(struct services *s, struct waiter *w, struct write_body *b, uint64_t voters)
 {
     if (voters && b->put.voters == voters)
         return;
-    b->waiter = w;
-    b->put.task.run = put_back;
+    b->put.task.run = waiter_back;
     b->put.home = &w->home;
     b->put.record = b->record;
     b->put.deadline_ms = clock_steady_ms() + s->write_wait_ms;

@@ -19,11 +19,12 @@ int write_setting(struct services *s, struct waiter *w, const char *name, struct
 int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e);
 /* Blocks until what this node has applied is in as many zones as acknowledge.zones requires, or returns ERR_UNAVAILABLE. */
 int zone_barrier_wait(struct services *s, struct waiter *w, struct err_detail *e);
+/* Blocks until the members have reported their status, or for timeout_ms. */
+void status_wait(struct services *s, struct waiter *w, unsigned timeout_ms, struct replication_status *status_r);
 
 struct write_body {
     struct bytes *record; /* the caller's, until it is back; write_body may replace it */
     struct body_put put;
-    struct waiter *waiter;
 };
 /* To a majority of the voters, unless these have it already (0: nobody has). It is back after waiter_wait. */
 void write_body(struct services *s, struct waiter *w, struct write_body *b, uint64_t voters);

@@ -71,17 +71,12 @@ void body_source_get(struct services *s, struct body_get *g, uint64_t account, u
     request_send(r);
 }
 
-static void wait_done(struct task *t)
-{
-    container_of(container_of(t, struct body_get, task)->home, struct waiter, home)->away--;
-}
-
 int body_source_wait(struct services *s, struct body_get *g, uint64_t count, struct blob_range *range_r)
 {
     struct waiter w;
     waiter_init(&w);
     w.away = 1;
-    g->task.run = wait_done;
+    g->task.run = waiter_back;
     g->home = &w.home;
     body_source_get(s, g, 0, count);
     waiter_wait(&w);

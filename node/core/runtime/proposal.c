@@ -46,16 +46,11 @@ void proposal_send(struct proposal *p, struct replication *r, struct task_queue 
     replication_propose(r, &p->propose);
 }
 
-static void waiter_notify(struct task *t)
-{
-    container_of(container_of(t, struct propose, task)->home, struct waiter, home)->away--;
-}
-
 void proposal_begin(struct proposal *p, struct replication *r, struct waiter *w, const Merlion__Command *command,
                     int64_t deadline_ms)
 {
     proposal_prepare(p, &w->home, command, deadline_ms, NULL);
-    p->propose.task.run = waiter_notify;
+    p->propose.task.run = waiter_back;
     w->away++;
     replication_propose(r, &p->propose);
 }

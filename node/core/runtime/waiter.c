@@ -1,5 +1,7 @@
 #include "node/core/runtime/waiter.h"
 
+static thread_local struct waiter *running; /* whose tasks this thread runs now */
+
 static void woken(void *arg)
 {
     struct waiter *w = arg;
@@ -28,8 +30,15 @@ void waiter_close(struct waiter *w)
     pthread_cond_destroy(&w->wake);
 }
 
+void waiter_back(struct task *)
+{
+    running->away--;
+}
+
 void waiter_wait(struct waiter *w)
 {
+    struct waiter *const outer = running;
+    running = w;
     while (w->away) {
         pthread_mutex_lock(&w->lock);
         while (!w->woken)
@@ -38,4 +47,5 @@ void waiter_wait(struct waiter *w)
         pthread_mutex_unlock(&w->lock);
         task_queue_run(&w->home);
     }
+    running = outer;
 }

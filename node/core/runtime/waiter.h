@@ -21,5 +21,7 @@ void waiter_init(struct waiter *w);
 void waiter_close(struct waiter *w);
 /* Until nothing is away. */
 void waiter_wait(struct waiter *w);
+/* The `run` of a request whose home is a waiter's, and which needs nothing else when it is back. */
+void waiter_back(struct task *t);
 
 #endif

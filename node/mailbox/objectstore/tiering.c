@@ -100,11 +100,6 @@ static struct cold_engine *engine_new(struct engine_host *h)
 
 /* ---- policy ---- */
 
-static void members_came(struct task *task)
-{
-    container_of(task, struct tiering, members.task)->waiter.away--;
-}
-
 static uint64_t free_wanted(const struct tiering *t, const struct member_status *m, unsigned share)
 {
     return m->load.disk_size / share > t->free_min ? m->load.disk_size / share : t->free_min;
@@ -114,11 +109,7 @@ static uint64_t free_wanted(const struct tiering *t, const struct member_status 
 static void disks_look(struct tiering *t, uint64_t hot)
 {
     uint64_t lacking = 0;
-    t->members =
-        (struct replication_status){.task.run = members_came, .home = &t->waiter.home, .timeout_ms = DISKS_WAIT_MS};
-    t->waiter.away++;
-    replication_status(t->services->replication, &t->members);
-    waiter_wait(&t->waiter);
+    status_wait(t->services, &t->waiter, DISKS_WAIT_MS, &t->members);
     t->disks_ms = clock_steady_ms();
     t->disks_have_room = t->members.status == 0;
     for (unsigned i = 0; t->members.status == 0 && i < t->members.n; i++) {

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/stop_risks.h"
+#include "node/core/cluster/writes.h"
 #include "node/operations/balancers/view.h"
 #include "node/operations/drill/client.h"
 #include "protocol/admin/text.h"
@@ -96,18 +97,9 @@ static void omission_add(json_t *run, json_t *text)
 
 /* ---- the cluster ---- */
 
-static void status_got(struct task *t)
-{
-    container_of(t, struct drill, status.task)->waiter.away--;
-}
-
 bool drill_scene_open(struct drill *d, struct drill_scene *scene_r)
 {
-    d->status =
-        (struct replication_status){.task.run = status_got, .home = &d->waiter.home, .timeout_ms = STATUS_WAIT_MS};
-    d->waiter.away++;
-    replication_status(d->services->replication, &d->status);
-    waiter_wait(&d->waiter);
+    status_wait(d->services, &d->waiter, STATUS_WAIT_MS, &d->status);
     *scene_r = (struct drill_scene){d->services, d->config, .status = &d->status,
                                     .balancers = drill_machine_balancers(&d->machine)};
     if (scene_r->balancers && stop_member_find(&d->status, NULL) &&
@@ -123,16 +115,11 @@ void drill_scene_close(struct drill_scene *scene)
     json_decref((json_t *)(uintptr_t)scene->balancers);
 }
 
-static void transferred(struct task *t)
-{
-    container_of(t, struct drill, transfer.task)->waiter.away--;
-}
-
 /* to: NULL for the best one. */
 static int leader_transfer(struct drill *d, const char *to)
 {
     d->transfer = (struct member_request){
-        .task.run = transferred, .home = &d->waiter.home, .action = LEADER_TRANSFER, .name = to};
+        .task.run = waiter_back, .home = &d->waiter.home, .action = LEADER_TRANSFER, .name = to};
     d->waiter.away++;
     replication_member(d->services->replication, &d->transfer);
     waiter_wait(&d->waiter);

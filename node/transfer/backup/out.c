@@ -26,37 +26,28 @@ static void hold(void *arg, bool on)
     pthread_mutex_unlock(&lock);
 }
 
-struct fetch {
-    struct body_get get;
-    struct waiter waiter;
-};
-
-static void fetched(struct task *t)
-{
-    container_of(t, struct fetch, get.task)->waiter.away--;
-}
-
 /* It comes into our own log with that. */
 static int fetch(void *arg, const struct body_hash *hash, struct bytes **record_r)
 {
     struct services *s = arg;
     if (!s->replication)
         return ERR_NOTFOUND;
-    struct fetch f = {.get = {.task.run = fetched, .hash = *hash, .deadline_ms = clock_steady_ms() + FETCH_MS}};
-    waiter_init(&f.waiter);
-    f.waiter.away = 1;
-    f.get.home = &f.waiter.home;
-    replication_body_get(s->replication, &f.get);
-    waiter_wait(&f.waiter);
-    waiter_close(&f.waiter);
-    bytes_unref(&f.get.body);
-    if (f.get.status == 0 && f.get.part) { /* only the start of a large body came: wait for the background fetch */
+    struct waiter w;
+    struct body_get get = {
+        .task.run = waiter_back, .home = &w.home, .hash = *hash, .deadline_ms = clock_steady_ms() + FETCH_MS};
+    waiter_init(&w);
+    w.away = 1;
+    replication_body_get(s->replication, &get);
+    waiter_wait(&w);
+    waiter_close(&w);
+    bytes_unref(&get.body);
+    if (get.status == 0 && get.part) { /* only the start of a large body came: wait for the background fetch */
         blob_missing_add(s->blobs, hash);
         for (int64_t until = clock_steady_ms() + LARGE_FETCH_MS;
              !blob_has(s->blobs, hash) && clock_steady_ms() < until;)
             usleep(POLL_US);
     }
-    return f.get.status ? f.get.status : blob_record_read(s->blobs, hash, record_r);
+    return get.status ? get.status : blob_record_read(s->blobs, hash, record_r);
 }
 
 static int cold(void *arg, const struct body_hash *hash, struct bytes **record_r, struct err_detail *e)

@@ -4,15 +4,10 @@
 
 enum { BATCH_MAX = 256, BATCH_BYTES = 16 << 20 };
 
-struct appended {
-    struct blob_append append;
-    struct waiter *waiter;
-};
-
 struct appender {
     struct blob_log *blobs;
     struct waiter waiter;
-    struct appended batch[BATCH_MAX];
+    struct blob_append batch[BATCH_MAX];
     unsigned n;
     uint64_t bytes;
 };
@@ -25,19 +20,14 @@ struct appender *appender_new(struct blob_log *blobs)
     return a;
 }
 
-static void append_done(struct task *t)
-{
-    container_of(t, struct appended, append.task)->waiter->away--;
-}
-
 static int batch_wait(struct appender *a, struct err_detail *e)
 {
     int rc = 0;
     waiter_wait(&a->waiter);
     for (unsigned i = 0; i < a->n; i++) {
-        if (a->batch[i].append.status)
-            rc = a->batch[i].append.status;
-        bytes_unref(&a->batch[i].append.record);
+        if (a->batch[i].status)
+            rc = a->batch[i].status;
+        bytes_unref(&a->batch[i].record);
     }
     a->n = 0;
     a->bytes = 0;
@@ -46,12 +36,11 @@ static int batch_wait(struct appender *a, struct err_detail *e)
 
 int appender_add(struct appender *a, struct bytes *record, struct err_detail *e)
 {
-    struct appended *next = &a->batch[a->n++];
-    *next = (struct appended){.append = {.task.run = append_done, .home = &a->waiter.home, .record = bytes_ref(record)},
-                              .waiter = &a->waiter};
+    struct blob_append *next = &a->batch[a->n++];
+    *next = (struct blob_append){.task.run = waiter_back, .home = &a->waiter.home, .record = bytes_ref(record)};
     a->waiter.away++;
     a->bytes += record->n;
-    blob_append(a->blobs, &next->append);
+    blob_append(a->blobs, next);
     return a->n == BATCH_MAX || a->bytes >= BATCH_BYTES ? batch_wait(a, e) : 0;
 }
 

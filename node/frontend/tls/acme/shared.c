@@ -125,11 +125,6 @@ bool acme_shared_proof(struct store *store, struct slice host, struct slice toke
 
 /* ---- asking the peers ---- */
 
-static void call_ended(struct task *t)
-{
-    container_of(container_of(t, struct pair_call, task)->home, struct waiter, home)->away--;
-}
-
 unsigned acme_shared_announce(struct services *s, struct waiter *w, const char *name, struct slice authorization,
                               struct err_detail *refusal)
 {
@@ -147,7 +142,7 @@ unsigned acme_shared_announce(struct services *s, struct waiter *w, const char *
         calls[i] = (struct pair_call){.cluster = peers[i].cluster,
                                       .method = METHOD,
                                       .request = buf_slice(&request),
-                                      .task.run = call_ended,
+                                      .task.run = waiter_back,
                                       .home = &w->home};
         w->away++;
         pair_call_start(s, &calls[i]);
