@@ -44,7 +44,7 @@ ADMIN_COROUTINE(drill_start)
     json_t *run;
     struct slice stored;
     struct err_detail refusal;
-    struct drill_command set;
+    struct setting_command set;
     if (!plan_make(c, &run, &stored, &refusal))
         return;
     if (refusal.text[0]) {
@@ -127,7 +127,7 @@ static void drill_list(struct admin_call *c)
 ADMIN_COROUTINE(drill_cancel)
 {
     struct slice stored;
-    struct drill_command set;
+    struct setting_command set;
     struct admin_outcome outcome;
     for (struct store_view *v; admin_sync(c) && (v = admin_view(c));) {
         json_t *run = admin_own(c, drill_record_read(v, admin_arena(c), &stored));

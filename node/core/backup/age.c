@@ -1,6 +1,7 @@
 #include "node/core/backup/age.h"
 
 #include "node/core/backup/bucket_state.h"
+#include "node/core/cluster/setting.h"
 #include "node/core/settings/settings.h"
 #include "store/modseq.h"
 #include "store/ownership.h"
@@ -34,15 +35,12 @@ int backup_age_reset(struct services *s, const struct backup_start *start, struc
 
 static bool number_get(struct store_view *v, const char *name, uint64_t *n_r)
 {
-    struct slice value;
-    return store_setting_get(v, slice_str(name), &value) == 0 && slice_u64(value, INT64_MAX, n_r) == 0;
+    return slice_u64(setting_get(v, name), INT64_MAX, n_r) == 0;
 }
 
 bool backup_is_in_use(struct store_view *v)
 {
-    struct slice bucket;
-    return number_get(v, setting, &(uint64_t){0}) ||
-           (store_setting_get(v, SLICE_LITERAL(BACKUP_BUCKET), &bucket) == 0 && bucket.n > 0);
+    return number_get(v, setting, &(uint64_t){0}) || setting_get(v, BACKUP_BUCKET).n > 0;
 }
 
 /* A record from before format 6 says only when the backup ended, although it may have begun before the change. */

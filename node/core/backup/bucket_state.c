@@ -2,6 +2,7 @@
 
 #include "base/json.h"
 #include "node/core/backup/age.h"
+#include "node/core/cluster/setting.h"
 #include "node/core/cluster/writes.h"
 #include "node/core/settings/settings.h"
 #include "store/ownership.h"
@@ -14,20 +15,7 @@ enum {
     HOUR_MS = 3600 * 1000,
     RETRY_MS = 10 * 60 * 1000,
     DEAD_MS = 6 * BACKUP_HEARTBEAT_MS,
-    CHANGES_MAX = 10,
 };
-
-static struct slice value_of(struct store_view *v, const char *name)
-{
-    struct slice value;
-    return store_setting_get(v, slice_str(name), &value) == 0 ? value : (struct slice){0};
-}
-
-static json_t *json_of(struct store_view *v, const char *name)
-{
-    const struct slice text = value_of(v, name);
-    return text.n ? json_loadb((const char *)text.p, text.n, 0, NULL) : NULL;
-}
 
 static int64_t time_of(const json_t *record)
 {
@@ -44,8 +32,7 @@ static int64_t time_after(int64_t last_ms, int64_t every_ms, int64_t first_ms)
 static bool lacks_pairing(struct store_view *v)
 {
     const uint64_t pairings = store_pairings_checksum(v);
-    uint64_t known;
-    return pairings && (slice_u64(value_of(v, BACKUP_PAIRINGS), UINT64_MAX, &known) || known != pairings);
+    return pairings && setting_get_number(v, BACKUP_PAIRINGS, UINT64_MAX) != pairings;
 }
 
 static int64_t next_of(struct store_view *v, const struct bucket_state *st, int64_t now_ms)
@@ -81,14 +68,14 @@ static void policy_read(struct store_view *v, struct bucket_state *st)
 
 static void progress_read(struct store_view *v, struct bucket_state *st, int64_t now_ms)
 {
-    if (value_of(v, BACKUP_RIVAL).n)
+    if (setting_get(v, BACKUP_RIVAL).n)
         st->paused = "another cluster has written to the backup, or it was rolled back";
-    else if (!slice_eq(value_of(v, BACKUP_RENEWAL), buf_slice(&st->renewal)))
+    else if (!slice_eq(setting_get(v, BACKUP_RENEWAL), buf_slice(&st->renewal)))
         st->paused = "this cluster was restored or recovered";
-    st->damaged = value_of(v, BACKUP_DAMAGED).n > 0;
-    st->result = json_of(v, BACKUP_RESULT);
-    st->failure = json_of(v, BACKUP_FAILURE);
-    st->alive = json_of(v, BACKUP_ALIVE);
+    st->damaged = setting_get(v, BACKUP_DAMAGED).n > 0;
+    st->result = setting_record(v, BACKUP_RESULT, NULL, NULL);
+    st->failure = setting_record(v, BACKUP_FAILURE, NULL, NULL);
+    st->alive = setting_record(v, BACKUP_ALIVE, NULL, NULL);
     if (st->paused || llabs(now_ms - time_of(st->alive)) > DEAD_MS) {
         json_decref(st->alive);
         st->alive = NULL;
@@ -103,12 +90,12 @@ int bucket_state_read(const struct services *s, struct bucket_state *st_r, struc
     const int rc = store_view_open(s->store, &v);
     if (rc)
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
-    buf_append_slice(&st_r->bucket, value_of(v, BACKUP_BUCKET));
-    buf_append_slice(&st_r->writers, value_of(v, BACKUP_WRITERS));
-    buf_append_slice(&st_r->run, value_of(v, BACKUP_RUN));
-    buf_append_slice(&st_r->renewal, value_of(v, "renewed.time"));
+    buf_append_slice(&st_r->bucket, setting_get(v, BACKUP_BUCKET));
+    buf_append_slice(&st_r->writers, setting_get(v, BACKUP_WRITERS));
+    buf_append_slice(&st_r->run, setting_get(v, BACKUP_RUN));
+    buf_append_slice(&st_r->renewal, setting_get(v, "renewed.time"));
     policy_read(v, st_r);
-    st_r->holds_packs = value_of(v, TIERING_BACKUP_HOLD).n > 0;
+    st_r->holds_packs = setting_get(v, TIERING_BACKUP_HOLD).n > 0;
     if (buf_len(&st_r->bucket))
         progress_read(v, st_r, replication_trusted_ms(s->replication));
     store_view_close(&v);
@@ -137,20 +124,9 @@ const char *bucket_state_name(const struct bucket_state *st)
 
 int bucket_state_write(struct services *s, const struct bucket_change *changes, size_t n, struct err_detail *e)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    Merlion__Settings op = MERLION__SETTINGS__INIT;
-    Merlion__Setting settings[CHANGES_MAX];
-    Merlion__Setting *list[CHANGES_MAX];
-    ENSURE(n <= CHANGES_MAX);
-    for (size_t i = 0; i < n; i++) {
-        merlion__setting__init(&settings[i]);
-        settings[i].name = (char *)changes[i].name;
-        settings[i].value = (ProtobufCBinaryData){changes[i].value.n, (uint8_t *)changes[i].value.p};
-        list[i] = &settings[i];
-    }
-    op.n_set = n;
-    op.set = list;
-    command.op_case = MERLION__COMMAND__OP_SETTINGS;
-    command.settings = &op;
-    return write_command_within(s, 0, &command, e);
+    struct setting_command set;
+    setting_command(&set, changes[0].name, changes[0].value);
+    for (size_t i = 1; i < n; i++)
+        setting_command_add(&set, changes[i].name, changes[i].value);
+    return write_command_within(s, 0, &set.command, e);
 }

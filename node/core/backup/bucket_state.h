@@ -47,7 +47,7 @@ struct bucket_change {
     const char *name;
     struct slice value; /* empty: the setting is removed */
 };
-/* All changes in one command. Blocks. */
+/* All changes, of which there is at least one, in one command. Blocks. */
 int bucket_state_write(struct services *s, const struct bucket_change *changes, size_t n, struct err_detail *e);
 
 #endif

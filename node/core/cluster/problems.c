@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "node/core/cluster/problem_table.h"
 #include "node/core/cluster/redundancy.h"
+#include "node/core/cluster/setting.h"
 #include "node/core/cluster/srs_setting.h"
 #include "node/core/cluster/zones.h"
 #include "node/core/crash/records.h"
@@ -196,13 +197,10 @@ void problems_find_limits(const struct replication_status *s, problem_each *each
 static void unrenewed(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
 {
     struct store_view *v;
-    struct slice value;
-    uint64_t since = 0;
     int64_t now = replication_time_ms(services->replication);
     if (store_view_open(services->store, &v))
         return;
-    if (store_setting_get(v, SLICE_LITERAL("member.renew"), &value) == 0 && slice_u64(value, INT64_MAX, &since))
-        since = 0;
+    const uint64_t since = setting_get_number(v, "member.renew", INT64_MAX);
     for (unsigned i = 0; since && i < s->n; i++) {
         const struct member_status *m = &s->members[i];
         struct store_member x;

@@ -1,8 +1,7 @@
 #include "node/core/cluster/redundancy.h"
 
+#include "node/core/cluster/setting.h"
 #include "replication/joining.h"
-
-#include <stdio.h>
 
 enum { VOTER = 1, STANDBY = 0 };
 
@@ -25,11 +24,8 @@ bool redundancy_is_growing(const struct replication_status *s)
 /* It is promoted when it has caught up, unless the operator has given it another role. */
 static bool is_candidate(struct store_view *v, const struct member_status *m)
 {
-    char name[64];
-    struct slice role;
-    (void)snprintf(name, sizeof name, "member.%llu.role", (unsigned long long)m->id);
-    return m->role != VOTER && m->name[0] &&
-           (store_setting_get(v, slice_str(name), &role) != 0 || slice_eq(role, SLICE_LITERAL("voter")));
+    const struct slice role = setting_of_member(v, m->id, "role");
+    return m->role != VOTER && m->name[0] && (role.n == 0 || slice_eq(role, SLICE_LITERAL("voter")));
 }
 
 static bool has_caught_up(const struct member_status *m)
@@ -54,14 +50,6 @@ static const char *delay_text(const struct member_status *m, bool expired)
     return "it has not caught up yet, so the cluster lacks a voter: follow its progress with mailctl status --watch";
 }
 
-static uint64_t last_id(struct store_view *v)
-{
-    struct slice value;
-    uint64_t id;
-    bool noted = store_setting_get(v, SLICE_LITERAL("member.last"), &value) == 0;
-    return noted && slice_u64(value, UINT64_MAX, &id) == 0 ? id : 0;
-}
-
 void redundancy_problems_find(const struct replication_status *s, struct services *services, problem_each *each,
                               void *arg)
 {
@@ -76,7 +64,7 @@ void redundancy_problems_find(const struct replication_status *s, struct service
         ready += is_candidate(v, &s->members[i]) && has_caught_up(&s->members[i]);
     }
     bool too_few = voters + ready < replication_voters_wanted(services->replication);
-    bool has_shrunk = has_lost_member(s, last_id(v));
+    bool has_shrunk = has_lost_member(s, setting_get_number(v, "member.last", UINT64_MAX));
     for (unsigned i = 0; too_few && i < s->n; i++) {
         const struct member_status *m = &s->members[i];
         if (!is_candidate(v, m) || has_caught_up(m))

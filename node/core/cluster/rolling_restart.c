@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/json_string.h"
 #include "base/log.h"
 #include "node/core/cluster/problems.h"
 #include "node/core/cluster/stop_risks.h"
@@ -31,17 +32,12 @@ struct restarter {
 
 /* ---- the record ---- */
 
-static bool is_in(const json_t *object, const char *state)
-{
-    return strcmp(json_get_text(object, "state"), state) == 0;
-}
-
 /* The first one in that state, other than `except`. */
 static json_t *row_in(const json_t *run, const char *state, const json_t *except)
 {
     const json_t *rows = json_object_get(run, "nodes");
     for (size_t i = 0; i < json_array_size(rows); i++)
-        if (json_array_get(rows, i) != except && is_in(json_array_get(rows, i), state))
+        if (json_array_get(rows, i) != except && json_member_is(json_array_get(rows, i), "state", state))
             return json_array_get(rows, i);
     return NULL;
 }
@@ -57,9 +53,7 @@ static json_t *row_of(const json_t *run, uint64_t id)
 
 json_t *restart_record_read(struct store_view *v, struct arena *a, struct slice *stored_r)
 {
-    bool exists = store_setting_get(v, SLICE_LITERAL(RESTART_SETTING), stored_r) == 0;
-    *stored_r = exists ? arena_copy(a, *stored_r) : (struct slice){0};
-    return exists ? json_loadb((const char *)stored_r->p, stored_r->n, 0, NULL) : NULL;
+    return setting_record(v, RESTART_SETTING, a, stored_r);
 }
 
 void restart_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r)
@@ -69,7 +63,7 @@ void restart_record_command(const json_t *run, struct slice stored, struct arena
 
 bool restart_is_running(const json_t *run)
 {
-    return is_in(run, "running");
+    return json_member_is(run, "state", "running");
 }
 
 void restart_deadline_renew(json_t *run, int64_t now_ms)
@@ -199,13 +193,13 @@ static void step(struct restarter *r, json_t *run, const struct replication_now 
     json_t *own = row_of(run, now->id);
     if (replication_clock_ms(r->services->replication) > json_get_int(run, "deadline_ms"))
         expire(r, run);
-    else if (is_in(own, "pending") && installed_check(r, run, own))
+    else if (json_member_is(own, "state", "pending") && installed_check(r, run, own))
         row_move(r, run, own, "checked");
-    else if (is_in(own, "checked"))
+    else if (json_member_is(own, "state", "checked"))
         turn_take(r, run, own, now);
-    else if (is_in(own, "restarting") && json_get_u64(own, "boot") == now->boot)
+    else if (json_member_is(own, "state", "restarting") && json_get_u64(own, "boot") == now->boot)
         r->is_due = true;
-    else if (is_in(own, "restarting"))
+    else if (json_member_is(own, "state", "restarting"))
         return_report(r, run, own);
 }
 
@@ -220,7 +214,7 @@ static void record_write(struct restarter *r, const json_t *run, struct slice st
     if (slice_eq(stored, slice_make(set.one.value.data, set.one.value.len)) ||
         write_command(r->services, &r->waiter, &set.command, NULL, NULL, &e) || restart_is_running(run))
         return;
-    if (is_in(run, "done"))
+    if (json_member_is(run, "state", "done"))
         log_event(LOG_INFO, "rolling restart done");
     else
         log_event(LOG_ERROR, "rolling restart failed", LOG_S("why", json_get_text(run, "error")));
@@ -243,11 +237,11 @@ static bool round_run(struct restarter *r)
     struct slice stored = {0};
     struct err_detail e;
     struct replication_now now;
-    json_t *run = record_get(r, &arena, &stored);
+    json_t *run = record_get(r, NULL, NULL);
     bool was_running = restart_is_running(run);
     if (was_running)
         r->failure.text[0] = 0;
-    else if (r->is_following && is_in(run, "failed"))
+    else if (r->is_following && json_member_is(run, "state", "failed"))
         err_set(&r->failure, 0, "the rolling restart failed: %s", json_get_text(run, "error"));
     r->is_following = was_running;
     json_decref(run);

@@ -18,7 +18,7 @@
 
 /* ---- the record: any thread ---- */
 
-/* A new reference; NULL if no run was ever started. stored_r gets the setting's bytes, in the arena. */
+/* A new reference; NULL if no run was ever started. stored_r, which may be NULL, gets the setting's bytes, in the arena. */
 json_t *restart_record_read(struct store_view *v, struct arena *a, struct slice *stored_r);
 /* The command that replaces the record, unless it is no longer `stored`. It points into the arena. */
 void restart_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r);

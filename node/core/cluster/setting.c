@@ -1,17 +1,55 @@
 #include "node/core/cluster/setting.h"
 
+#include "base/err.h"
+#include "store/binary.h"
+
+#include <stdio.h>
+
+struct slice setting_get(struct store_view *v, const char *name)
+{
+    struct slice value;
+    return store_setting_get(v, slice_str(name), &value) == 0 ? value : (struct slice){};
+}
+
+struct slice setting_of_member(struct store_view *v, uint64_t member, const char *key)
+{
+    char name[64];
+    (void)snprintf(name, sizeof name, "member.%llu.%s", (unsigned long long)member, key);
+    return setting_get(v, name);
+}
+
+uint64_t setting_get_number(struct store_view *v, const char *name, uint64_t max)
+{
+    uint64_t n;
+    return slice_u64(setting_get(v, name), max, &n) == 0 ? n : 0;
+}
+
+json_t *setting_record(struct store_view *v, const char *name, struct arena *a, struct slice *stored_r)
+{
+    const struct slice value = setting_get(v, name);
+    if (stored_r)
+        *stored_r = value.n ? arena_copy(a, value) : value;
+    return value.n ? json_loadb((const char *)value.p, value.n, 0, NULL) : NULL;
+}
+
+void setting_command_add(struct setting_command *s, const char *name, struct slice value)
+{
+    ENSURE(s->op.n_set < SETTING_COMMAND_MAX);
+    Merlion__Setting *added = s->op.n_set ? &s->more[s->op.n_set - 1] : &s->one;
+    merlion__setting__init(added);
+    added->name = (char *)(uintptr_t)name;
+    added->value = binary_of(value);
+    s->list[s->op.n_set++] = added;
+}
+
 void setting_command(struct setting_command *s, const char *name, struct slice value)
 {
     merlion__command__init(&s->command);
     merlion__settings__init(&s->op);
-    merlion__setting__init(&s->one);
-    s->one.name = (char *)(uintptr_t)name;
-    s->one.value = (ProtobufCBinaryData){value.n, (uint8_t *)(uintptr_t)value.p};
-    s->list[0] = &s->one;
-    s->op.n_set = 1;
     s->op.set = s->list;
     s->command.op_case = MERLION__COMMAND__OP_SETTINGS;
     s->command.settings = &s->op;
+    setting_command_add(s, name, value);
 }
 
 void setting_swap_command(struct setting_command *s, const char *name, const json_t *record, struct slice stored,

@@ -2,13 +2,11 @@
 
 #include "base/json.h"
 #include "node/core/cluster/problems.h"
+#include "node/core/cluster/setting.h"
 
 json_t *turn_read(struct store_view *v)
 {
-    struct slice stored;
-    if (store_setting_get(v, SLICE_LITERAL(TURN_SETTING), &stored))
-        return NULL;
-    json_t *turn = json_loadb((const char *)stored.p, stored.n, 0, NULL);
+    json_t *turn = setting_record(v, TURN_SETTING, NULL, NULL);
     if (json_get_u64(turn, "id") && store_member_get(v, json_get_u64(turn, "id"), &(struct store_member){0}) == 0)
         return turn;
     json_decref(turn);

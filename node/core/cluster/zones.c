@@ -1,6 +1,7 @@
 #include "node/core/cluster/zones.h"
 
 #include "base/utc.h"
+#include "node/core/cluster/setting.h"
 #include "node/core/settings/settings.h"
 #include "replication/health.h"
 #include "replication/zone_set.h"
@@ -76,19 +77,11 @@ struct zone_search {
     struct zone_set all, voting; /* the zones of all members, and of those that vote or may be promoted */
 };
 
-static struct slice member_setting(struct store_view *v, const struct store_member *m, const char *key)
-{
-    char name[64];
-    struct slice value;
-    (void)snprintf(name, sizeof name, "member.%llu.%s", (unsigned long long)m->id, key);
-    return store_setting_get(v, slice_str(name), &value) == 0 ? value : (struct slice){};
-}
-
 static bool member_zone_take(void *arg, const struct store_member *m)
 {
     struct zone_search *s = arg;
-    const struct slice zone = member_setting(s->v, m, "zone");
-    const struct slice role = slice_eq(m->name, s->member) ? s->role : member_setting(s->v, m, "role");
+    const struct slice zone = setting_of_member(s->v, m->id, "zone");
+    const struct slice role = slice_eq(m->name, s->member) ? s->role : setting_of_member(s->v, m->id, "role");
     if (!slice_eq(role, SLICE_LITERAL("spare")))
         zone_set_add(&s->all, zone);
     if (role.n == 0 || slice_eq(role, SLICE_LITERAL("voter")))

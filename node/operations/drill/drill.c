@@ -1,5 +1,6 @@
 #include "node/operations/drill/drill.h"
 
+#include "base/arena_take.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/problems.h"
@@ -28,10 +29,10 @@ static void end_log(const json_t *run)
 /* A measurement cannot be repeated, so the write outlasts an election. After a conflict, the next round decides again. */
 static void record_write(struct drill *d, const json_t *run, struct slice stored, struct arena *a)
 {
-    struct drill_command set;
+    struct setting_command set;
     struct err_detail e;
     drill_record_command(run, stored, a, &set);
-    if (slice_eq(stored, slice_make(set.settings[0].value.data, set.settings[0].value.len)))
+    if (slice_eq(stored, slice_make(set.one.value.data, set.one.value.len)))
         return;
     int rc = ERR_UNAVAILABLE;
     for (unsigned i = 0; i < WRITE_TRIES && rc && rc != ERR_CONFLICT && !background_is_stopping(d->job); i++)
@@ -44,12 +45,10 @@ static void record_write(struct drill *d, const json_t *run, struct slice stored
 static json_t *record_get(struct drill *d, struct arena *a, struct slice *stored_r, bool *is_restored_r)
 {
     struct store_view *v;
-    struct slice renewed = {0};
     if (store_view_open(d->services->store, &v))
         return NULL;
     json_t *run = drill_record_read(v, a, stored_r);
-    (void)store_setting_get(v, SLICE_LITERAL(SETTING_RENEWED), &renewed);
-    *is_restored_r = !slice_eq(renewed, json_get_slice(run, "renewed"));
+    *is_restored_r = !slice_eq(setting_get(v, SETTING_RENEWED), json_get_slice(run, "renewed"));
     store_view_close(&v);
     return run;
 }
@@ -134,7 +133,7 @@ static void schedule_start(struct drill *d)
 {
     struct arena arena = {0};
     struct drill_scene scene;
-    struct drill_command set;
+    struct setting_command set;
     struct slice stored;
     struct err_detail e;
     json_t *run = NULL;
@@ -148,10 +147,12 @@ static void schedule_start(struct drill *d)
     if (rc) {
         refusal_note(d, state, day, e.text, &arena);
     } else if (state) {
+        struct buf text = {0};
         json_object_del(state, "refused_day");
         json_object_set_new(state, "started_day", json_integer(day));
+        json_append(&text, state, JSON_COMPACT);
         drill_record_command(run, stored, &arena, &set);
-        drill_command_add(&set, DRILL_SCHEDULE_SETTING, state, &arena);
+        setting_command_add(&set, DRILL_SCHEDULE_SETTING, arena_take(&arena, &text));
         (void)write_command(d->services, &d->waiter, &set.command, NULL, NULL, &e);
     }
     json_decref(run);

@@ -124,15 +124,13 @@ static int balancers_check(const struct drill_scene *s, const json_t *step, stru
 
 static int restart_check(const struct drill_scene *s, struct err_detail *e)
 {
-    struct arena arena = {0};
-    json_t *restart = restart_record_read(s->view, &arena, &(struct slice){0});
+    json_t *restart = restart_record_read(s->view, NULL, NULL);
     int rc = restart_is_running(restart) ? err_set(e, ERR_CONFLICT, "a rolling restart is running") : 0;
     json_t *turn = turn_read(s->view);
     if (turn)
         rc = err_set(e, ERR_CONFLICT, "%s is in maintenance", json_get_text(turn, "name"));
     json_decref(turn);
     json_decref(restart);
-    arena_close(&arena);
     return rc;
 }
 
@@ -253,12 +251,11 @@ static json_t *omissions_new(const struct drill_scene *s, const json_t *last)
 
 int drill_plan(const struct drill_scene *s, const char *zone, const char *by, json_t **run_r, struct err_detail *e)
 {
-    struct slice renewed = {0};
+    const struct slice renewed = setting_get(s->view, SETTING_RENEWED);
     json_t *latest = drill_record_read(s->view, NULL, NULL), *steps = steps_new(s, zone);
     const json_t *step, *last = json_array_get(steps, json_array_size(steps) - 1);
     json_int_t now_ms = replication_clock_ms(s->services->replication);
     int rc = drill_is_running(latest) ? err_set(e, ERR_CONFLICT, "another drill is running") : 0;
-    (void)store_setting_get(s->view, SLICE_LITERAL(SETTING_RENEWED), &renewed);
     *run_r = NULL;
     if (json_array_size(json_object_get(last, "nodes")) == 0)
         rc = err_set(e, ERR_NOTFOUND, "no voter or standby is in the zone %.64s", zone);

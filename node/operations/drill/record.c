@@ -1,5 +1,7 @@
 #include "node/operations/drill/record.h"
 
+#include "store/binary.h"
+
 #include <stdio.h>
 
 #define LATEST_SETTING "member.drill"
@@ -12,21 +14,9 @@ static const char *kept_name(json_int_t number, char name_r[NAME_SIZE])
     return name_r;
 }
 
-static json_t *setting_load(struct store_view *v, const char *name, struct slice *value_r)
-{
-    if (store_setting_get(v, slice_str(name), value_r) == 0)
-        return json_loadb((const char *)value_r->p, value_r->n, 0, NULL);
-    *value_r = (struct slice){0};
-    return NULL;
-}
-
 json_t *drill_record_read(struct store_view *v, struct arena *a, struct slice *stored_r)
 {
-    struct slice value;
-    json_t *run = setting_load(v, LATEST_SETTING, &value);
-    if (stored_r)
-        *stored_r = value.n ? arena_copy(a, value) : value;
-    return run;
+    return setting_record(v, LATEST_SETTING, a, stored_r);
 }
 
 json_t *drill_record_find(struct store_view *v, json_int_t number)
@@ -34,7 +24,7 @@ json_t *drill_record_find(struct store_view *v, json_int_t number)
     char kept[NAME_SIZE];
     const char *const names[] = {kept_name(number, kept), LATEST_SETTING};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        json_t *run = setting_load(v, names[i], &(struct slice){0});
+        json_t *run = setting_record(v, names[i], NULL, NULL);
         if (run && json_get_int(run, "number") == number)
             return run;
         json_decref(run);
@@ -74,43 +64,19 @@ void drill_end(json_t *run, const char *state, json_t *error, int64_t now_ms)
 
 /* ---- commands ---- */
 
-static void setting_add(struct drill_command *c, const char *name, struct slice value, struct arena *a)
+void drill_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r)
 {
-    ENSURE(c->op.n_set < sizeof c->list / sizeof c->list[0]);
-    Merlion__Setting *s = c->list[c->op.n_set] = &c->settings[c->op.n_set];
-    c->op.n_set++;
-    merlion__setting__init(s);
-    s->name = arena_str(a, slice_str(name));
-    s->value = (ProtobufCBinaryData){value.n, (uint8_t *)arena_str(a, value)};
-}
-
-void drill_command_add(struct drill_command *c, const char *name, const json_t *value, struct arena *a)
-{
-    struct buf text = {0};
-    json_append(&text, value, JSON_COMPACT);
-    setting_add(c, name, buf_slice(&text), a);
-    buf_close(&text);
-}
-
-void drill_record_command(const json_t *run, struct slice stored, struct arena *a, struct drill_command *command_r)
-{
-    struct drill_command *c = command_r;
-    char kept[NAME_SIZE];
-    *c = (struct drill_command){.command = MERLION__COMMAND__INIT, .op = MERLION__SETTINGS__INIT};
-    c->command.op_case = MERLION__COMMAND__OP_SETTINGS;
-    c->command.settings = &c->op;
-    c->op.set = c->list;
-    drill_command_add(c, LATEST_SETTING, run, a);
-    c->settings[0].has_expected = true;
-    c->settings[0].expected = (ProtobufCBinaryData){stored.n, (uint8_t *)(uintptr_t)stored.p};
+    setting_swap_command(command_r, LATEST_SETTING, run, stored, a);
     if (drill_is_running(run))
         return;
-    drill_command_add(c, kept_name(json_get_int(run, "number"), kept), run, a);
+    setting_command_add(command_r, kept_name(json_get_int(run, "number"), arena_alloc(a, NAME_SIZE)),
+                        binary_slice(command_r->one.value));
     if (json_member_is(run, "state", "passed") && json_member_is(run, "zone", "")) {
-        setting_add(c, DRILL_PROBLEM_SETTING, SLICE_LITERAL(""), a);
+        setting_command_add(command_r, DRILL_PROBLEM_SETTING, SLICE_LITERAL(""));
     } else if (json_member_is(run, "state", "failed") && json_get_bool(run, "scheduled")) {
         json_t *text = json_sprintf("the scheduled failover drill has failed: %s", json_get_text(run, "error"));
-        setting_add(c, DRILL_PROBLEM_SETTING, slice_str(text ? json_string_value(text) : "?"), a);
+        setting_command_add(command_r, DRILL_PROBLEM_SETTING,
+                            arena_copy(a, slice_str(text ? json_string_value(text) : "?")));
         json_decref(text);
     }
 }

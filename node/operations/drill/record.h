@@ -35,15 +35,8 @@ bool drill_step_has(const json_t *step, const char *node);
 /* Ends the run and its present step. Takes the reference to `error`, which may be NULL. */
 void drill_end(json_t *run, const char *state, json_t *error, int64_t now_ms);
 
-/* A command that changes several settings. It points into itself and the arena. */
-struct drill_command {
-    Merlion__Command command;
-    Merlion__Settings op;
-    Merlion__Setting settings[3], *list[3];
-};
 /* Replaces the latest record, unless it is no longer `stored`. If the run has ended, it is also kept, and sets or clears the problem. */
-void drill_record_command(const json_t *run, struct slice stored, struct arena *a, struct drill_command *command_r);
-void drill_command_add(struct drill_command *c, const char *name, const json_t *value, struct arena *a);
+void drill_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r);
 
 /* The record as operators get it, with totals. A new reference. */
 json_t *drill_report(const json_t *run);

@@ -1,6 +1,7 @@
 #include "node/operations/monitor/probe_plan.h"
 
 #include "io/resolver.h"
+#include "node/core/cluster/setting.h"
 #include "node/core/config/config.h"
 #include "node/transport/domain/access.h"
 #include "node/pairing/record.h"
@@ -69,11 +70,7 @@ struct name_search {
 static bool member_match(void *arg, const struct store_member *m)
 {
     struct name_search *s = arg;
-    char key[64];
-    struct slice zone;
-    (void)snprintf(key, sizeof key, MEMBER_ZONE_SETTING, (unsigned long long)m->id);
-    s->is_found |= slice_eq(m->name, s->name) ||
-                   (store_setting_get(s->view, slice_str(key), &zone) == 0 && slice_eq(zone, s->name));
+    s->is_found |= slice_eq(m->name, s->name) || slice_eq(setting_of_member(s->view, m->id, "zone"), s->name);
     return !s->is_found;
 }
 

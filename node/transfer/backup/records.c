@@ -5,6 +5,7 @@
 #include "node/core/backup/age.h"
 #include "node/core/backup/bucket_state.h"
 #include "node/core/cluster/problems.h"
+#include "node/core/cluster/setting.h"
 #include "node/core/settings/settings.h"
 
 #include <math.h>
@@ -19,11 +20,9 @@ enum { GAP_MAX_MS = 36 * 3600 * 1000, SERIES_MIN_MS = 40 * 3600 * 1000 };
 json_t *backup_record_get(const struct services *s, const char *name)
 {
     struct store_view *v;
-    struct slice text;
     if (store_view_open(s->store, &v) != 0)
         return NULL;
-    json_t *record =
-        store_setting_get(v, slice_str(name), &text) == 0 ? json_loadb((const char *)text.p, text.n, 0, NULL) : NULL;
+    json_t *record = setting_record(v, name, NULL, NULL);
     store_view_close(&v);
     return record;
 }
