@@ -59,6 +59,31 @@ int pair_job_work(struct frame *job, unsigned threads, void (*work)(void *arg), 
     return frame_work(job, p->pool, threads, work, arg);
 }
 
+struct reading {
+    struct store *store;
+    int (*read)(void *arg, struct store_view *v);
+    void *arg;
+    int status;
+};
+
+static void reading_run(void *arg)
+{
+    struct reading *r = arg;
+    struct store_view *v;
+    r->status = store_view_open(r->store, &v);
+    if (r->status)
+        return;
+    r->status = r->read(r->arg, v);
+    store_view_close(&v);
+}
+
+int pair_job_read(struct frame *job, int (*read)(void *arg, struct store_view *v), void *arg)
+{
+    struct reading r = {job->services->store, read, arg, 0};
+    const int rc = pair_job_work(job, 1, reading_run, &r);
+    return rc ? rc : r.status;
+}
+
 void pairing_work_stop(struct pairing *p)
 {
     compute_free(&p->pool);

@@ -34,7 +34,6 @@ struct audit_batch {
     struct audit_head head;
     struct buf request;
     unsigned count;
-    int status;
 };
 
 static void record_write(struct buf *out, const struct audit_record *r)
@@ -46,14 +45,10 @@ static void record_write(struct buf *out, const struct audit_record *r)
         buf_put_bytes(out, texts[i]);
 }
 
-static void batch_fill(void *arg)
+static int batch_fill(void *arg, struct store_view *v)
 {
     struct audit_batch *b = arg;
-    struct store_view *v;
     struct audit_record r;
-    b->status = store_view_open(b->sender->job->services->store, &v);
-    if (b->status)
-        return;
     store_audit_head(v, &b->head);
     b->next = b->next > b->head.first ? b->next : b->head.first;
     buf_put_bytes(&b->request, b->sender->domain);
@@ -65,7 +60,7 @@ static void batch_fill(void *arg)
             record_write(&b->request, &r);
             b->count++;
         }
-    store_view_close(&v);
+    return 0;
 }
 
 int move_audit_send(struct pair_sender *sender, uint64_t *next, struct err_detail *e)
@@ -73,7 +68,7 @@ int move_audit_send(struct pair_sender *sender, uint64_t *next, struct err_detai
     for (;;) {
         struct audit_batch b = {.sender = sender, .next = *next};
         struct buf reply = {0};
-        int rc = pair_job_work(sender->job, 1, batch_fill, &b) ? ERR_CANCELED : b.status;
+        int rc = pair_job_read(sender->job, batch_fill, &b);
         if (rc == 0 && b.count > 0)
             rc = pair_sender_call(sender, MOVE_METHOD_AUDIT, buf_slice(&b.request), &reply, e);
         buf_close(&b.request);

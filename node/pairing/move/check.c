@@ -21,28 +21,8 @@ struct check {
     uint64_t cluster;
     struct slice domain;
     json_t *offer, *findings;
-    int (*read)(struct check *k, struct store_view *v);
-    int status;
     struct replication_status members; /* of the target */
 };
-
-static void view_read(void *arg)
-{
-    struct check *k = arg;
-    struct store_view *v;
-    k->status = store_view_open(k->job->services->store, &v);
-    if (k->status)
-        return;
-    k->status = k->read(k, v);
-    store_view_close(&v);
-}
-
-static int check_read(struct check *k)
-{
-    int rc = frame_sync(k->job);
-    rc = rc ? rc : pair_job_work(k->job, 1, view_read, k);
-    return rc ? rc : k->status;
-}
 
 static uint64_t excess(uint64_t a, uint64_t b)
 {
@@ -97,8 +77,9 @@ static json_t *peers_list(const struct check *k, struct store_view *v)
     return list;
 }
 
-static int offer_make(struct check *k, struct store_view *v)
+static int offer_make(void *arg, struct store_view *v)
 {
+    struct check *k = arg;
     const struct store_domain_usage u = usage_read(v, k->domain);
     struct store_stats stats;
     store_stats(k->job->services->store, &stats);
@@ -137,8 +118,9 @@ int move_check(struct frame *job, const struct config *config, uint64_t cluster,
                struct err_detail *e)
 {
     static const char *const sizes[] = {"users", "messages", "bytes"};
-    struct check k = {job, config, cluster, domain, .findings = json_array(), .read = offer_make};
-    int rc = check_read(&k);
+    struct check k = {job, config, cluster, domain, .findings = json_array()};
+    int rc = frame_sync(job);
+    rc = rc ? rc : pair_job_read(job, offer_make, &k);
     rc = rc ? err_set(e, rc, "cannot read the domain: %s", err_text(rc)) : target_ask(&k, e);
     rc = rc ? rc : move_users_check(job, cluster, domain, k.findings, e);
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
@@ -245,8 +227,9 @@ static void peers_judge(struct check *k, struct store_view *v)
     }
 }
 
-static int offer_judge(struct check *k, struct store_view *v)
+static int offer_judge(void *arg, struct store_view *v)
 {
+    struct check *k = arg;
     const struct ownership o = store_ownership(v, k->domain);
     struct store_domain_usage present = {0};
     json_t *leaving = move_record_get(v, MOVE_ACTIVE_ATTRIBUTE, json_get_text(k->offer, "domain"));
@@ -288,11 +271,12 @@ static int members_ask(struct check *k)
 int move_check_receive(struct pair_request *r)
 {
     struct arena arena = {0};
-    struct check k = {r->job, r->arg, r->cluster, .findings = json_array(), .read = offer_judge};
+    struct check k = {r->job, r->arg, r->cluster, .findings = json_array()};
     k.offer = json_loadb((const char *)r->payload.p, r->payload.n, 0, NULL);
     int rc = store_domain_form(&arena, slice_str(json_get_text(k.offer, "domain")), &k.domain) ? 0 : ERR_PROTOCOL;
     rc = rc ? rc : members_ask(&k);
-    rc = rc ? rc : check_read(&k);
+    rc = rc ? rc : frame_sync(r->job);
+    rc = rc ? rc : pair_job_read(r->job, offer_judge, &k);
     json_append(&r->reply, k.findings, JSON_COMPACT);
     json_decref(k.offer);
     json_decref(k.findings);

@@ -7,7 +7,6 @@
 struct receiving {
     struct pair_request *request;
     int (*read)(struct receiving *x, struct store_view *v);
-    int status;
     char domain[256];
     struct slice content; /* the offer or page */
     struct pair_receipts receipts;
@@ -16,20 +15,14 @@ struct receiving {
     Merlion__Body bodies[MIRROR_PAGE_ITEMS], *body_list[MIRROR_PAGE_ITEMS];
 };
 
-static void view_read(void *arg)
+static int incoming_read(void *arg, struct store_view *v)
 {
     struct receiving *x = arg;
-    struct store_view *v;
-    x->status = store_view_open(x->request->services->store, &v);
-    if (x->status)
-        return;
     const struct ownership o = store_ownership(v, slice_str(x->domain));
     store_view_show_copies(v);
     if (o.state == OWNERSHIP_INCOMING && o.peer == x->op.peer && o.move == x->op.move)
-        x->status = x->read(x, v);
-    else
-        x->status = err_set(&x->request->why, ERR_CONFLICT, "it is not receiving this domain");
-    store_view_close(&v);
+        return x->read(x, v);
+    return err_set(&x->request->why, ERR_CONFLICT, "it is not receiving this domain");
 }
 
 static int receiving_begin(struct receiving *x)
@@ -47,8 +40,7 @@ static int receiving_begin(struct receiving *x)
         return ERR_PROTOCOL;
     memcpy(x->domain, domain.p, domain.n);
     int rc = frame_sync(r->job);
-    rc = rc ? rc : pair_job_work(r->job, 1, view_read, x);
-    return rc ? rc : x->status;
+    return rc ? rc : pair_job_read(r->job, incoming_read, x);
 }
 
 static int receiving_end(struct receiving *x, int status)

@@ -1,6 +1,7 @@
 /* The preflight's blockers, and the offer that the target judges. The offer is {defaults: {NAME: value}, names: [], tokens: []}. */
 #include "node/pairing/move/finding.h"
 
+#include "base/json_string.h"
 #include "base/utf8.h"
 #include "node/pairing/move/defaults.h"
 #include "store/address.h"
@@ -15,19 +16,9 @@
 
 enum { FINDINGS_OF_TYPE_MAX = 100, FINDING_TEXT_MAX = 400, OFFER_ENTRIES_MAX = 1000 };
 
-static struct slice text_of(const json_t *string)
-{
-    return json_is_string(string) ? slice_str(json_string_value(string)) : NONE;
-}
-
 static json_t *string_of(struct slice text)
 {
     return json_sprintf("%.*s", utf8_valid(text) ? (int)text.n : 0, text.n ? (const char *)text.p : "");
-}
-
-static bool member_is(const json_t *finding, const char *member, const char *text)
-{
-    return slice_eq(text_of(json_object_get(finding, member)), slice_str(text));
 }
 
 void finding_add(json_t *findings, struct finding_type type, struct slice subject, struct slice other)
@@ -35,10 +26,10 @@ void finding_add(json_t *findings, struct finding_type type, struct slice subjec
     unsigned n = 0;
     for (size_t i = json_array_size(findings); i-- > 0;) {
         const json_t *f = json_array_get(findings, i);
-        if (!member_is(f, "kind", type.kind) || !member_is(f, "effect", type.effect))
+        if (!json_member_is(f, "kind", type.kind) || !json_member_is(f, "effect", type.effect))
             continue;
-        if (member_is(f, "subject", "(more)") || (slice_eq(text_of(json_object_get(f, "subject")), subject) &&
-                                                  slice_eq(text_of(json_object_get(f, "other")), other)))
+        if (json_member_is(f, "subject", "(more)") ||
+            (slice_eq(json_get_slice(f, "subject"), subject) && slice_eq(json_get_slice(f, "other"), other)))
             return;
         n++;
     }
@@ -55,7 +46,7 @@ void finding_add(json_t *findings, struct finding_type type, struct slice subjec
 const json_t *preflight_find(const json_t *findings, const char *severity)
 {
     for (size_t i = 0; i < json_array_size(findings); i++)
-        if (member_is(json_array_get(findings, i), "severity", severity))
+        if (json_member_is(json_array_get(findings, i), "severity", severity))
             return json_array_get(findings, i);
     return NULL;
 }
@@ -114,7 +105,7 @@ static void tokens_check(struct store_view *v, struct slice domain, const json_t
     unsigned n = store_token_count(v);
     for (size_t i = 0; i < json_array_size(names) && i < OFFER_ENTRIES_MAX; i++) {
         struct slice stored;
-        struct slice name = text_of(json_array_get(names, i));
+        struct slice name = json_slice(json_array_get(names, i));
         if (!slice_istarts(name, SLICE_LITERAL(TOKEN_PREFIX)) || store_attribute_get(v, owner_cluster(), name, &stored))
             n++;
         else if (!token_is_only_for(stored, preflight_domain_id(v, domain)))
@@ -128,7 +119,7 @@ static void tokens_check(struct store_view *v, struct slice domain, const json_t
 static void names_check(struct store_view *v, struct slice domain, const json_t *names, json_t *findings)
 {
     for (size_t i = 0; i < json_array_size(names) && i < OFFER_ENTRIES_MAX; i++) {
-        struct slice name = text_of(json_array_get(names, i));
+        struct slice name = json_slice(json_array_get(names, i));
         unsigned state = store_ownership(v, name).state;
         if (state != OWNERSHIP_ABSENT && state != OWNERSHIP_AWAY && !slice_eq(store_domain_primary(v, name), domain))
             blocker_add(findings, "domain-alias", name, "the target has a domain of this name");

@@ -1,6 +1,7 @@
 /* The preflight's list of what ties a domain to this cluster and its other domains. Calendar grants never cross domains. */
 #include "node/pairing/move/finding.h"
 
+#include "base/text.h"
 #include "node/identity/access/credentials.h"
 #include "node/identity/references/places.h"
 #include "node/identity/auth/link_attribute.h"
@@ -40,17 +41,6 @@ static enum side side_of(const struct search *s, struct slice address_or_domain)
 }
 
 /* ---- references by address ---- */
-
-/* Takes what may be an address or a domain off a text of any syntax. */
-static struct slice word_take(struct slice *text)
-{
-    size_t n = 0;
-    while (n < text->n && text->p[n] > ' ' && !strchr("\"(),/:;<=>[]", text->p[n]))
-        n++;
-    struct slice word = slice_first(*text, n);
-    *text = slice_from(*text, n + 1);
-    return word;
-}
 
 /* The link names a user by the login address. Only the address's own cluster knows whom any other one stands for. */
 static bool is_indirect(struct store_view *v, struct slice address)
@@ -110,7 +100,7 @@ static bool place_visit(void *arg, const struct place_value *value)
         return true; /* it may name a paired domain */
     enum side other = !is_setting && side_of(s, value->owner) == MOVES ? STAYS : MOVES;
     for (struct slice rest = value->text; rest.n > 0;) {
-        struct slice word = word_take(&rest);
+        struct slice word = slice_token(&rest, "\"(),/:;<=>[]"); /* perhaps an address or a domain, in any syntax */
         if (slice_find(word, '.') < word.n && side_of(s, word) == other)
             finding_add(s->findings, reference_type(s->view, value, word),
                         value->owner.n ? value->owner : SLICE_LITERAL("cluster"), word);

@@ -10,42 +10,24 @@
 enum { DOMAIN_BYTES_MAX = 255 };
 
 struct users_check {
-    struct frame *job;
-    void (*read)(struct users_check *k, struct store_view *v);
     struct slice domain;
     struct reader ids; /* at the target */
     struct buf *out;
-    int status;
 };
 
-static void view_read(void *arg)
+static int request_write(void *arg, struct store_view *v)
 {
     struct users_check *k = arg;
-    struct store_view *v;
-    k->status = store_view_open(k->job->services->store, &v);
-    if (k->status)
-        return;
-    k->read(k, v);
-    store_view_close(&v);
-}
-
-static int check_read(struct users_check *k)
-{
-    int rc = frame_sync(k->job);
-    rc = rc ? rc : pair_job_work(k->job, 1, view_read, k);
-    return rc ? rc : k->status;
-}
-
-static void request_write(struct users_check *k, struct store_view *v)
-{
     buf_put_bytes(k->out, k->domain);
     store_account_ids_write(v, k->domain, k->out);
+    return 0;
 }
 
 int move_users_check(struct frame *job, uint64_t cluster, struct slice domain, json_t *findings, struct err_detail *e)
 {
     struct buf request = {0};
-    int rc = check_read(&(struct users_check){job, request_write, domain, .out = &request});
+    int rc = frame_sync(job);
+    rc = rc ? rc : pair_job_read(job, request_write, &(struct users_check){domain, .out = &request});
     struct pair_call call = {.cluster = cluster, .method = MOVE_METHOD_USERS, .request = buf_slice(&request)};
     rc = rc ? rc : pair_job_call(job, &call);
     json_t *found = rc ? NULL : json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
@@ -57,7 +39,7 @@ int move_users_check(struct frame *job, uint64_t cluster, struct slice domain, j
     return rc ? err_set(e, rc, "cannot check the target's users: %s", err_text(rc)) : 0;
 }
 
-static void reply_write(struct users_check *k, struct store_view *v)
+static int reply_write(void *arg, struct store_view *v)
 {
     static const struct finding_type in_copy = {
         "renamed-user", FINDING_BLOCKS,
@@ -65,6 +47,7 @@ static void reply_write(struct users_check *k, struct store_view *v)
         "purge for it on the target"};
     static const struct finding_type in_use = {
         "renamed-user", FINDING_BLOCKS, "the target serves the same user under this address: remove one of the two"};
+    struct users_check *k = arg;
     json_t *findings = json_array();
     while (k->ids.in.n >= sizeof(uint64_t)) {
         struct store_account a;
@@ -78,11 +61,13 @@ static void reply_write(struct users_check *k, struct store_view *v)
     }
     json_append(k->out, findings, JSON_COMPACT);
     json_decref(findings);
+    return 0;
 }
 
 int move_users_receive(struct pair_request *r)
 {
-    struct users_check k = {r->job, reply_write, .ids = {.in = r->payload}, .out = &r->reply};
+    struct users_check k = {.ids = {.in = r->payload}, .out = &r->reply};
     k.domain = read_bytes(&k.ids, DOMAIN_BYTES_MAX);
-    return k.ids.failed ? ERR_PROTOCOL : check_read(&k);
+    const int rc = k.ids.failed ? ERR_PROTOCOL : frame_sync(r->job);
+    return rc ? rc : pair_job_read(r->job, reply_write, &k);
 }

@@ -60,8 +60,8 @@ static int round_new(struct frame *job, struct round **round_r)
 {
     struct round *r = *round_r = mem_zalloc(sizeof *r);
     r->job = job;
-    int rc = frame_sync(job);
-    if (rc || (rc = view_open(r)) != 0)
+    int rc = frame_sync_view(job, &r->view);
+    if (rc)
         return rc;
     r->peer_count = pair_peers(r->view, r->peers);
     r->remote = mem_zalloc((r->peer_count + 1) * sizeof *r->remote);
@@ -107,8 +107,7 @@ static int page_ask(struct round *r)
         if (!r->is_unreachable[p])
             r->is_unreachable[p] =
                 ownership_peer_get_many(r->job, r->peers[p].cluster, r->domains, r->count, r->remote[p], &ignored) != 0;
-    int rc = frame_sync(r->job);
-    return rc ? rc : view_open(r);
+    return frame_sync_view(r->job, &r->view);
 }
 
 static struct ownership_review review_of(struct round *r, size_t i, struct ownership_answer *answers)
