@@ -3,8 +3,6 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/probe_account.h"
-#include "io/pem.h"
-#include "node/core/runtime/fetch.h"
 #include "node/operations/monitor/probe_check.h"
 
 #include <inttypes.h>
@@ -52,17 +50,6 @@ static void hosts_replace(struct probe_plan *plan, const json_t *balancer)
     }
     for (unsigned p = 0; hosts[0] && p < PROBE_PROTOCOLS; p++)
         memcpy(plan->targets[p].hosts, hosts, sizeof hosts);
-}
-
-SSL_CTX *drill_trust_load(const struct config *config)
-{
-    SSL_CTX *trust;
-    if (fetch_trust(&trust, NULL) == ERR_NOMEM)
-        mem_lacking(0);
-    if (config->queue_ca_file)
-        (void)pem_trust_load(trust, config->queue_ca_file,
-                             NULL); /* certificates then fail to verify, which is reported */
-    return trust;
 }
 
 struct drill_client *drill_client_new(struct background_job *job, const struct config *config, SSL_CTX *trust,

@@ -10,10 +10,8 @@
 
 struct drill_client;
 
-/* Reads the CA certificates, which can take seconds on a slow machine. The caller frees them after their last client. */
-SSL_CTX *drill_trust_load(const struct config *c);
-
-/* balancer: a row of ways_view, whose addresses replace the probe's hosts; may be NULL. NULL, with e: this node cannot probe. */
+/* trust: from probe_trust_load. It must outlive the client.
+ * balancer: a row of ways_view, whose addresses replace the probe's hosts; may be NULL. NULL, with e: this node cannot probe. */
 struct drill_client *drill_client_new(struct background_job *job, const struct config *c, SSL_CTX *trust,
                                       const json_t *balancer, bool accepts_self_signed, struct err_detail *e);
 /* Adds the messages to the step's sent, lost and unchecked. */

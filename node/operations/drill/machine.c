@@ -1,8 +1,8 @@
 #include "node/operations/drill/machine.h"
 
 #include "base/clock.h"
-#include "node/frontend/tls/tls.h"
 #include "node/operations/balancers/ways.h"
+#include "node/operations/monitor/probe.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -23,11 +23,6 @@ void drill_machine_close(struct drill_machine *m)
     pthread_mutex_destroy(&m->lock);
 }
 
-static void generated_find(void *only_generated, const struct tls_shown *s)
-{
-    *(bool *)only_generated &= s->generated;
-}
-
 void drill_machine_tick(struct drill_machine *m, const char *self, struct ways *ways, struct tls *tls)
 {
     pthread_mutex_lock(&m->lock);
@@ -42,8 +37,7 @@ void drill_machine_tick(struct drill_machine *m, const char *self, struct ways *
             m->has_crashed = ways_balancer_crash(ways);
         json_decref(m->balancers);
         m->balancers = ways_view(ways) ? json_deep_copy(ways_view(ways)) : json_array();
-        m->has_only_self_signed = true;
-        tls_each(tls, generated_find, &m->has_only_self_signed);
+        m->has_only_self_signed = probe_is_self_signed(tls);
         m->has_request = m->gives = m->leaves = m->crashes = false;
         m->ticks++;
     }

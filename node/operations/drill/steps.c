@@ -6,6 +6,7 @@
 #include "node/core/cluster/writes.h"
 #include "node/operations/balancers/view.h"
 #include "node/operations/drill/client.h"
+#include "node/operations/monitor/probe.h"
 #include "protocol/admin/text.h"
 
 #include <stdarg.h>
@@ -447,7 +448,7 @@ void drill_advance(struct drill *d, json_t *run)
     const bool is_witness = json_member_is(step, "witness", d->config->name);
     drill_machine_give(&d->machine, is_moving ? json_get_text(step, "balancer") : "");
     if (is_witness && !d->trust) /* before the address moves or a stop is ordered */
-        d->trust = drill_trust_load(d->config);
+        d->trust = probe_trust_load(d->config);
     if (is_overdue)
         run_fail(d, run, "%s %s%s%s", subject_of(run), p->overdue, *detail ? ": " : "", detail);
     else if (is_witness_lost(d, step))

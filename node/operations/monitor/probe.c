@@ -159,21 +159,33 @@ static void duration_write(void *arg, const char *name, struct buf *out)
 
 /* ---- rounds ---- */
 
-/* The system's CAs and those of [queue] ca_file. If either cannot be read, certificates fail to verify, which is reported. */
+SSL_CTX *probe_trust_load(const struct config *c)
+{
+    SSL_CTX *trust;
+    if (fetch_trust(&trust, NULL) == ERR_NOMEM)
+        mem_lacking(0);
+    if (c->queue_ca_file)
+        (void)pem_trust_load(trust, c->queue_ca_file, NULL);
+    return trust;
+}
+
 static SSL_CTX *trust_get(struct probe *p)
 {
-    if (p->trust)
-        return p->trust;
-    if (fetch_trust(&p->trust, NULL) == ERR_NOMEM)
-        mem_lacking(0);
-    if (p->config->queue_ca_file)
-        (void)pem_trust_load(p->trust, p->config->queue_ca_file, NULL);
+    if (!p->trust)
+        p->trust = probe_trust_load(p->config);
     return p->trust;
 }
 
 static void generated_find(void *only_generated, const struct tls_shown *s)
 {
     *(bool *)only_generated &= s->generated;
+}
+
+bool probe_is_self_signed(struct tls *tls)
+{
+    bool only_generated = true;
+    tls_each(tls, generated_find, &only_generated);
+    return only_generated;
 }
 
 static void client_prepare(struct probe *p, struct probe_client *c)
@@ -190,8 +202,8 @@ static void client_prepare(struct probe *p, struct probe_client *c)
         c->timeout_ms = TIMEOUT_MAX_MS;
     c->trust = trust_get(p);
     c->needs_each_family = !p->plan.is_local;
-    c->accepts_self_signed = true; /* while the node itself has nothing better, which is a problem of its own */
-    tls_each(p->tls, generated_find, &c->accepts_self_signed);
+    /* While the node itself has nothing better, which is a problem of its own. */
+    c->accepts_self_signed = probe_is_self_signed(p->tls);
 }
 
 static void check_start(struct round *r, enum probe_protocol i)

@@ -96,4 +96,10 @@ bool probe_is_exempt(const struct probe *p);
 typedef void probe_heartbeat_done(void *arg, const char *error);
 void probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg);
 
+/* The system's CAs and those of [queue] ca_file, which the caller frees. This can take seconds on a slow machine. If either cannot
+ * be read, certificates fail to verify, which is reported. Any thread. */
+struct ssl_ctx_st *probe_trust_load(const struct config *c);
+/* Does this node have only generated certificates? */
+bool probe_is_self_signed(struct tls *tls);
+
 #endif
