@@ -186,43 +186,42 @@ void asked_answer(struct asked **ap, struct slice answer)
     mem_free(a);
 }
 
-struct told {
-    struct task task;
-    struct questions *all;
-    uint64_t member;
-    enum tell_kind kind;
-    size_t n;
-    uint8_t bytes[];
-};
-
-static void question_take(struct told *m, uint64_t serial, uint8_t kind, struct slice ask)
-{
-    answer_tell(m->all->services->replication, m->member, TELL_HEARD, serial, (struct slice){0});
-    answerer_run(m->all, m->member, serial, kind, ask);
-}
-
 static void told_run(struct task *t)
 {
     struct told *m = container_of(t, struct told, task);
-    struct reader in = {.in = slice_make(m->bytes, m->n)};
+    m->run(m->arg, m);
+    mem_free(m);
+}
+
+void told_post(struct task_queue *home, struct told m)
+{
+    struct told *copy = mem_alloc(sizeof m + m.bytes.n);
+    *copy = m;
+    copy->task.run = told_run;
+    if (m.bytes.n)
+        copy->bytes.p = memcpy(copy + 1, m.bytes.p, m.bytes.n);
+    task_post(home, &copy->task);
+}
+
+static void arrived(void *arg, const struct told *m)
+{
+    struct questions *all = arg;
+    struct reader in = {.in = m->bytes};
     uint64_t serial = read_u64(&in);
     uint8_t kind = m->kind == TELL_QUESTION ? read_u8(&in) : 0;
-    if (in.failed || !m->all->services->replication) /* the node ends, and its workers are gone */
-        ;
-    else if (m->kind == TELL_QUESTION)
-        question_take(m, serial, kind, in.in);
-    else
-        answer_take(m->all, serial, m->member, m->kind == TELL_HEARD ? NULL : &in.in);
-    mem_free(m);
+    if (in.failed || !all->services->replication) /* the node ends, and its workers are gone */
+        return;
+    if (m->kind == TELL_QUESTION) {
+        answer_tell(all->services->replication, m->member, TELL_HEARD, serial, (struct slice){0});
+        answerer_run(all, m->member, serial, kind, in.in);
+    } else {
+        answer_take(all, serial, m->member, m->kind == TELL_HEARD ? NULL : &in.in);
+    }
 }
 
 void questions_told(struct questions *all, uint64_t member, enum tell_kind kind, struct slice bytes)
 {
-    struct told *m = mem_zalloc(sizeof *m + bytes.n);
-    *m = (struct told){.task.run = told_run, .all = all, .member = member, .kind = kind, .n = bytes.n};
-    if (bytes.n)
-        memcpy(m->bytes, bytes.p, bytes.n);
-    task_post(all->home, &m->task);
+    told_post(all->home, (struct told){.run = arrived, .arg = all, .member = member, .kind = kind, .bytes = bytes});
 }
 
 /* ---- */

@@ -74,4 +74,16 @@ void questions_tick(struct questions *q);
 /* What another member told, without its first octet. Any thread. */
 void questions_told(struct questions *q, uint64_t member, enum tell_kind kind, struct slice bytes);
 
+/* A message from another member, without its first octet, on its way to the thread that owns its reader. */
+struct told {
+    struct task task;
+    void (*run)(void *arg, const struct told *m);
+    void *arg;
+    uint64_t member;
+    enum tell_kind kind;
+    struct slice bytes;
+};
+/* Calls m.run at `home` with a copy of the message, which is freed afterwards. Any thread. */
+void told_post(struct task_queue *home, struct told m);
+
 #endif

@@ -1,6 +1,7 @@
 #include "node/operations/balancers/report.h"
 
 #include "base/clock.h"
+#include "node/core/cluster/questions.h"
 #include "node/core/cluster/tell.h"
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/readiness/listener_match.h"
@@ -104,14 +105,6 @@ void way_reports_own_set(struct way_reports *r, uint64_t id, json_t *own)
     buf_close(&message);
 }
 
-struct arrival {
-    struct task task;
-    struct way_reports *reports;
-    uint64_t member;
-    size_t n;
-    uint8_t bytes[];
-};
-
 static struct member_report *member_find(struct way_reports *r, uint64_t id)
 {
     for (struct member_report *m = r->members + 1; m < r->members + REPLICATION_MEMBERS_MAX; m++)
@@ -120,28 +113,22 @@ static struct member_report *member_find(struct way_reports *r, uint64_t id)
     return NULL;
 }
 
-static void arrived(struct task *t)
+static void arrived(void *reports, const struct told *t)
 {
-    struct arrival *a = container_of(t, struct arrival, task);
-    struct member_report *m = member_find(a->reports, a->member);
-    const uint64_t checksum = checksum64(slice_make(a->bytes, a->n));
-    m = m ? m : member_find(a->reports, 0);
+    struct member_report *m = member_find(reports, t->member);
+    const uint64_t checksum = checksum64(t->bytes);
+    m = m ? m : member_find(reports, 0);
     if (m && m->checksum != checksum) {
         member_clear(m);
-        *m = (struct member_report){a->member, json_loadb((const char *)a->bytes, a->n, 0, NULL), checksum, 0};
+        *m = (struct member_report){t->member, json_loadb((const char *)t->bytes.p, t->bytes.n, 0, NULL), checksum, 0};
     }
     if (m)
         m->until_ms = clock_steady_ms() + REPORT_VALID_MS;
-    mem_free(a);
 }
 
 void way_reports_told(struct way_reports *r, uint64_t member, struct slice bytes)
 {
-    struct arrival *a = mem_alloc(sizeof *a + bytes.n);
-    *a = (struct arrival){.task.run = arrived, .reports = r, .member = member, .n = bytes.n};
-    if (bytes.n)
-        memcpy(a->bytes, bytes.p, bytes.n);
-    task_post(r->home, &a->task);
+    told_post(r->home, (struct told){.run = arrived, .arg = r, .member = member, .bytes = bytes});
 }
 
 struct census {

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "node/core/cluster/questions.h"
 #include "node/core/cluster/tell.h"
 
 enum { FORM_CONFIG = 1, FORM_RESULTS = 2, FORM_REQUEST = 3 };
@@ -30,15 +31,6 @@ struct readiness_peers {
     int64_t change_until_ms; /* node_configs.awaits_change */
     struct buf config_sent, results_sent;
     int64_t results_due_ms;
-};
-
-/* Without bytes, the member has come up. */
-struct arrival {
-    struct task task;
-    struct readiness_peers *peers;
-    uint64_t member;
-    size_t n;
-    uint8_t bytes[];
 };
 
 static void peer_clear(struct peer *peer)
@@ -161,34 +153,24 @@ static void results_read(const struct readiness_peers *p, struct peer *peer, str
     peer->results_until_ms = clock_steady_ms() + RESULTS_VALID_MS;
 }
 
-static void arrived(struct task *t)
+/* Without bytes, the member has come up. */
+static void arrived(void *arg, const struct told *m)
 {
-    struct arrival *a = container_of(t, struct arrival, task);
-    struct peer *peer = a->n ? peer_get(a->peers, a->member) : NULL;
-    if (a->n == 0 || a->bytes[0] == FORM_REQUEST) {
-        tell(a->peers, a->member, buf_slice(&a->peers->config_sent));
-        a->peers->results_due_ms = 0;
-    } else if (peer && a->bytes[0] == FORM_CONFIG) {
-        peer_config_set(a->peers, peer, slice_make(a->bytes + 1, a->n - 1));
-    } else if (peer && a->bytes[0] == FORM_RESULTS) {
-        results_read(a->peers, peer, slice_make(a->bytes + 1, a->n - 1));
+    struct readiness_peers *p = arg;
+    struct peer *peer = m->bytes.n ? peer_get(p, m->member) : NULL;
+    if (m->bytes.n == 0 || m->bytes.p[0] == FORM_REQUEST) {
+        tell(p, m->member, buf_slice(&p->config_sent));
+        p->results_due_ms = 0;
+    } else if (peer && m->bytes.p[0] == FORM_CONFIG) {
+        peer_config_set(p, peer, slice_from(m->bytes, 1));
+    } else if (peer && m->bytes.p[0] == FORM_RESULTS) {
+        results_read(p, peer, slice_from(m->bytes, 1));
     }
-    mem_free(a);
 }
 
 void readiness_peers_told(struct readiness_peers *p, uint64_t member, struct slice bytes)
 {
-    struct arrival *a = mem_alloc(sizeof *a + bytes.n);
-    *a = (struct arrival){.task.run = arrived, .peers = p, .member = member, .n = bytes.n};
-    if (bytes.n)
-        memcpy(a->bytes, bytes.p, bytes.n);
-    task_post(p->home, &a->task);
-}
-
-/* At once, so that a node that starts can compare itself before it opens its listeners. */
-void readiness_peers_member_up(struct readiness_peers *p, uint64_t member)
-{
-    readiness_peers_told(p, member, SLICE_LITERAL(""));
+    told_post(p->home, (struct told){.run = arrived, .arg = p, .member = member, .bytes = bytes});
 }
 
 /* ---- for other files ---- */

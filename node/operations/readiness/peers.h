@@ -11,9 +11,8 @@ struct readiness_peers;
 struct readiness_peers *readiness_peers_new(struct services *s, struct task_queue *home);
 void readiness_peers_free(struct readiness_peers **p); /* after the loop has ended */
 
-/* Any thread. bytes: TELL_READINESS, without its first byte. */
+/* Any thread. bytes: TELL_READINESS, without its first byte; empty: the member has come up. */
 void readiness_peers_told(struct readiness_peers *p, uint64_t member, struct slice bytes);
-void readiness_peers_member_up(struct readiness_peers *p, uint64_t member);
 
 /* Copies this node's configuration; `config` is ignored. Call it first, and after each change. */
 void readiness_peers_config_set(struct readiness_peers *p, const struct node_config *own);

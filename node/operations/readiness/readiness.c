@@ -461,9 +461,10 @@ void readiness_told(struct readiness *r, uint64_t member, struct slice bytes)
     readiness_peers_told(r->peers, member, bytes);
 }
 
+/* At once, so that a node that starts can compare itself before it opens its listeners. */
 void readiness_member_up(struct readiness *r, uint64_t member)
 {
-    readiness_peers_member_up(r->peers, member);
+    readiness_peers_told(r->peers, member, SLICE_LITERAL(""));
 }
 
 struct readiness *readiness_new(const struct readiness_host *host)
