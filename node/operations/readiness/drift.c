@@ -78,54 +78,46 @@ static unsigned opponent_find(const struct column *c, unsigned node)
     return found;
 }
 
-struct list_text {
-    struct buf *out;
-    unsigned n;
-};
-
-static void difference_add(struct list_text *list, const struct node_configs *all, const struct column *c,
-                           unsigned node, unsigned other)
-{
-    const char *name = all->nodes[other].config->name, *comma = list->n ? ", " : "";
-    if (list->n++ >= KEYS_NAMED)
-        return;
-    if (c->key->kind == VALUE_ADDRESS || c->key->kind == VALUE_NETWORKS)
-        buf_printf(list->out, "%s%s is not as on %s", comma, c->id, name);
-    else
-        buf_printf(list->out, "%s%s is %s (%s on %s)", comma, c->id, c->values[node], c->values[other], name);
-}
-
-static void list_end(const struct list_text *list)
-{
-    if (list->n > KEYS_NAMED)
-        buf_printf(list->out, " and %u more", list->n - KEYS_NAMED);
-}
-
 static bool must_be_equal(const struct config_key *k)
 {
     return k->agreement == AGREE_EQUAL || k->agreement == AGREE_LIMIT;
 }
 
-static void differences_describe(const struct node_configs *all, unsigned node, struct buf *out)
+/* Reads the key into *c. Returns the node against which to report it, or c->n. */
+typedef unsigned key_judge(const struct node_configs *all, const char *id, unsigned node, struct column *c);
+
+/* Lists those keys of the object `ids` that the judge reports. */
+static void keys_describe(const struct node_configs *all, json_t *ids, unsigned node, key_judge *judge, struct buf *out)
 {
-    struct list_text list = {out, 0};
+    unsigned n = 0;
     struct column c;
     const char *id;
     json_t *value;
-    json_object_foreach(all->nodes[node].values, id, value)
+    json_object_foreach(ids, id, value)
     {
-        if (!column_read(all, id, false, &c) || !must_be_equal(c.key) || problems_compare_limit(c.key->name))
+        const unsigned other = judge(all, id, node, &c);
+        if (other == c.n || n++ >= KEYS_NAMED)
             continue;
-        unsigned other = opponent_find(&c, node);
-        if (other < c.n)
-            difference_add(&list, all, &c, node, other);
+        const char *name = all->nodes[other].config->name, *comma = n > 1 ? ", " : "";
+        if (c.key->kind == VALUE_ADDRESS || c.key->kind == VALUE_NETWORKS)
+            buf_printf(out, "%s%s is not as on %s", comma, id, name);
+        else
+            buf_printf(out, "%s%s is %s (%s on %s)", comma, id, c.values[node], c.values[other], name);
     }
-    list_end(&list);
+    if (n > KEYS_NAMED)
+        buf_printf(out, " and %u more", n - KEYS_NAMED);
+}
+
+static unsigned difference_judge(const struct node_configs *all, const char *id, unsigned node, struct column *c)
+{
+    if (!column_read(all, id, false, c) || !must_be_equal(c->key) || problems_compare_limit(c->key->name))
+        return c->n;
+    return opponent_find(c, node);
 }
 
 void drift_describe(const struct node_configs *all, struct buf *out)
 {
-    differences_describe(all, 0, out);
+    keys_describe(all, all->nodes[0].values, 0, difference_judge, out);
 }
 
 bool drift_has_lasted(bool differs, int64_t now_ms, int64_t *since_ms)
@@ -136,25 +128,16 @@ bool drift_has_lasted(bool differs, int64_t now_ms, int64_t *since_ms)
 }
 
 /* Every listener has a protocol, so that key shows which listeners a node has. */
-static void variations_describe(const struct node_configs *all, json_t *ids, unsigned node, struct buf *out)
+static unsigned variation_judge(const struct node_configs *all, const char *id, unsigned node, struct column *c)
 {
-    struct list_text list = {out, 0};
-    struct column c;
-    const char *id;
-    json_t *value;
-    json_object_foreach(ids, id, value)
-    {
-        if (!column_read(all, id, false, &c) || c.key->agreement == AGREE_OWN)
-            continue;
-        if (c.key->kind == VALUE_PROTOCOL)
-            column_read(all, id, true, &c);
-        else if (must_be_equal(c.key))
-            continue;
-        unsigned other = opponent_find(&c, node);
-        if (other < c.n && agrees_with_most(&c, other))
-            difference_add(&list, all, &c, node, other);
-    }
-    list_end(&list);
+    if (!column_read(all, id, false, c) || c->key->agreement == AGREE_OWN)
+        return c->n;
+    if (c->key->kind == VALUE_PROTOCOL)
+        column_read(all, id, true, c);
+    else if (must_be_equal(c->key))
+        return c->n;
+    const unsigned other = opponent_find(c, node);
+    return other < c->n && agrees_with_most(c, other) ? other : c->n;
 }
 
 static void notice_add(json_t *notices, const char *code, const char *node, json_t *text)
@@ -167,7 +150,7 @@ void drift_change_notices(const struct node_configs *all, json_t *notices)
     for (unsigned i = 0; i < all->n; i++) {
         const char *name = all->nodes[i].config->name;
         struct buf keys = {0};
-        differences_describe(all, i, &keys);
+        keys_describe(all, all->nodes[i].values, i, difference_judge, &keys);
         if (buf_len(&keys) > 0)
             notice_add(notices, "config-varies", name,
                        json_sprintf("maild.conf of %s differs in keys that must be equal on all nodes: %.*s. This is a "
@@ -240,7 +223,7 @@ void drift_notices(const struct node_configs *all, json_t *notices)
     for (unsigned i = 0; i < all->n; i++) {
         const struct node_config *node = &all->nodes[i];
         struct buf keys = {0};
-        variations_describe(all, ids, i, &keys);
+        keys_describe(all, ids, i, variation_judge, &keys);
         if (buf_len(&keys) > 0)
             notice_add(notices, "config-varies", node->config->name,
                        json_sprintf("maild.conf of %s differs from that of most nodes: %.*s", node->config->name,
