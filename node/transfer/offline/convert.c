@@ -24,7 +24,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { PATH_BYTES = 4400, PROGRESS_MS = 1000, COPY_BYTES = 1 << 24, LOG_SPACE = 48 << 20 };
+enum { PROGRESS_MS = 1000, COPY_BYTES = 1 << 24, LOG_SPACE = 48 << 20 };
 
 /* In the order in which they are moved. While DATA/converting exists, "format" shows that the others are converted ones. */
 static const char *const parts[] = {"format", "state", "bodies", "local", "raft", "raft.mark", "node"};
@@ -34,7 +34,7 @@ static const char self_signed[] = "tls-selfsigned.pem";
 struct conversion {
     const struct config *config;
     const char *old_dir;
-    char staging[PATH_BYTES], old_log[PATH_BYTES];
+    char staging[FOLDER_PATH_SIZE], old_log[FOLDER_PATH_SIZE];
     struct old_store *old;
     struct old_store_info info;
     struct replication_conversion node;
@@ -49,19 +49,6 @@ struct conversion {
 
 /* ---- files ---- */
 
-static const char *path_of(char out[PATH_BYTES], const char *dir, const char *name)
-{
-    if (snprintf(out, PATH_BYTES, "%s/%s", dir, name) >= PATH_BYTES)
-        out[0] = 0; /* names no file */
-    return out;
-}
-
-static bool has(const char *dir, const char *name)
-{
-    char path[PATH_BYTES];
-    return access(path_of(path, dir, name), F_OK) == 0;
-}
-
 static int failed(struct conversion *x, const char *what, const char *path)
 {
     return err_set(&x->e, ERR_IO, "cannot %s %s: %s", what, path, strerror(errno));
@@ -70,11 +57,11 @@ static int failed(struct conversion *x, const char *what, const char *path)
 /* Copies the file of that name from the old directory, if it exists. */
 static int file_copy(struct conversion *x, const char *name, const char *to_dir)
 {
-    char from[PATH_BYTES], to[PATH_BYTES];
-    int in = open(path_of(from, x->old_dir, name), O_RDONLY | O_CLOEXEC);
+    char from[FOLDER_PATH_SIZE], to[FOLDER_PATH_SIZE];
+    int in = open(folder_path(from, x->old_dir, name), O_RDONLY | O_CLOEXEC);
     if (in < 0)
         return errno == ENOENT ? 0 : failed(x, "read", from);
-    int out = open(path_of(to, to_dir, name), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int out = open(folder_path(to, to_dir, name), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     ssize_t n = out < 0 ? -1 : 1;
     while (n > 0)
         n = sendfile(out, in, NULL, COPY_BYTES);
@@ -87,16 +74,16 @@ static int file_copy(struct conversion *x, const char *name, const char *to_dir)
 
 static int log_copy(struct conversion *x)
 {
-    char path[PATH_BYTES];
-    if (mkdir(x->old_log, 0700) != 0 || mkdir(path_of(path, x->old_log, "raft"), 0700) != 0)
+    char path[FOLDER_PATH_SIZE];
+    if (mkdir(x->old_log, 0700) != 0 || mkdir(folder_path(path, x->old_log, "raft"), 0700) != 0)
         return failed(x, "create", x->old_log);
-    DIR *d = opendir(path_of(path, x->old_dir, "raft"));
+    DIR *d = opendir(folder_path(path, x->old_dir, "raft"));
     if (!d)
         return failed(x, "read", path);
     int rc = file_copy(x, "raft.mark", x->old_log);
     for (struct dirent *f = readdir(d); f && rc == 0; f = readdir(d))
         if (f->d_name[0] != '.')
-            rc = file_copy(x, path_of(path, "raft", f->d_name), x->old_log);
+            rc = file_copy(x, folder_path(path, "raft", f->d_name), x->old_log);
     closedir(d);
     return rc;
 }
@@ -106,8 +93,8 @@ static int log_copy(struct conversion *x)
 /* The lock is held until the process exits. flock does not need write access. */
 static int lock_take(struct conversion *x, const char *dir, int flags)
 {
-    char path[PATH_BYTES];
-    int fd = open(path_of(path, dir, "lock"), flags | O_CLOEXEC, 0600);
+    char path[FOLDER_PATH_SIZE];
+    int fd = open(folder_path(path, dir, "lock"), flags | O_CLOEXEC, 0600);
     if (fd < 0)
         return failed(x, "open", path);
     if (flock(fd, LOCK_EX | LOCK_NB) == 0)
@@ -119,29 +106,29 @@ static int lock_take(struct conversion *x, const char *dir, int flags)
 /* *state_r: of the old metadata store, whose owner is the node's user. */
 static int source_take(struct conversion *x, struct stat *state_r)
 {
-    char path[PATH_BYTES];
+    char path[FOLDER_PATH_SIZE];
     struct stat old, data;
     if (stat(x->old_dir, &old) != 0 || access(x->old_dir, R_OK | X_OK) != 0)
         return failed(x, "read", x->old_dir);
-    if (has(x->old_dir, "format"))
+    if (folder_has(x->old_dir, "format"))
         return err_set(&x->e, ERR_INVALID, "%s is from release 0.2.0 or later, and needs no conversion", x->old_dir);
-    if (stat(path_of(path, x->old_dir, "state"), state_r) != 0)
+    if (stat(folder_path(path, x->old_dir, "state"), state_r) != 0)
         return err_set(&x->e, ERR_INVALID, "%s is not a data directory: it has no subdirectory state", x->old_dir);
     if (stat(x->config->data, &data) == 0 && data.st_dev == old.st_dev && data.st_ino == old.st_ino)
         return err_set(&x->e, ERR_INVALID,
                        "%s is the configured data directory, which the conversion writes to. Move it aside first, "
                        "and name it by its new path",
                        x->old_dir);
-    return has(x->old_dir, "lock") ? lock_take(x, x->old_dir, O_RDONLY) : 0;
+    return folder_has(x->old_dir, "lock") ? lock_take(x, x->old_dir, O_RDONLY) : 0;
 }
 
 /* Removes what an unfinished conversion has written. The staging directory goes last. */
 static bool leftovers_remove(const struct conversion *x)
 {
-    char path[PATH_BYTES];
+    char path[FOLDER_PATH_SIZE];
     bool removed = true;
-    for (size_t i = has(x->config->data, parts[0]) ? PART_N : 0; i > 0 && removed; i--)
-        removed = tree_remove(path_of(path, x->config->data, parts[i - 1]));
+    for (size_t i = folder_has(x->config->data, parts[0]) ? PART_N : 0; i > 0 && removed; i--)
+        removed = tree_remove(folder_path(path, x->config->data, parts[i - 1]));
     return removed && tree_remove(x->staging);
 }
 
@@ -152,9 +139,9 @@ static int target_take(struct conversion *x, const struct stat *old)
     struct stat st;
     if ((mkdir(data, 0700) != 0 && errno != EEXIST) || stat(data, &st) != 0)
         return failed(x, "create", data);
-    bool resumed = access(x->staging, F_OK) == 0, moving = resumed && has(data, parts[0]);
+    bool resumed = access(x->staging, F_OK) == 0, moving = resumed && folder_has(data, parts[0]);
     for (size_t i = 0; i < PART_N && !moving; i++)
-        if (has(data, parts[i]))
+        if (folder_has(data, parts[i]))
             return err_set(&x->e, ERR_EXISTS, "%s already contains a node's data (%s): move that directory aside first",
                            data, parts[i]);
     if (geteuid() == 0 && st.st_uid == 0 && chown(data, old->st_uid, old->st_gid) != 0)
@@ -169,17 +156,17 @@ static int target_take(struct conversion *x, const struct stat *old)
 
 static int target_publish(struct conversion *x)
 {
-    char from[PATH_BYTES], to[PATH_BYTES];
+    char from[FOLDER_PATH_SIZE], to[FOLDER_PATH_SIZE];
     const char *data = x->config->data;
     int rc = file_copy(x, "node/boot", x->staging);
     if (rc == 0)
         rc = file_copy(x, "node/boot.2", x->staging);
-    if (rc || (!has(data, self_signed) && (rc = file_copy(x, self_signed, data)) != 0))
+    if (rc || (!folder_has(data, self_signed) && (rc = file_copy(x, self_signed, data)) != 0))
         return rc;
     int fd = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     bool done = fd >= 0 && syncfs(fd) == 0;
     for (size_t i = 0; i < PART_N && done; i++)
-        done = rename(path_of(from, x->staging, parts[i]), path_of(to, data, parts[i])) == 0 && fsync(fd) == 0;
+        done = rename(folder_path(from, x->staging, parts[i]), folder_path(to, data, parts[i])) == 0 && fsync(fd) == 0;
     rc = done && tree_remove(x->staging) && fsync(fd) == 0 ? 0 : failed(x, "finish the conversion in", data);
     if (fd >= 0)
         close(fd);
@@ -382,9 +369,9 @@ int convert_command(const struct config *c, const char *old_dir, bool lead)
 {
     struct stat old = {0};
     struct conversion x = {.config = c, .old_dir = old_dir, .progress_ms = clock_steady_ms()};
-    path_of(x.staging, c->data, "converting");
+    folder_path(x.staging, c->data, "converting");
     x.node = (struct replication_conversion){.old_dir = old_dir,
-                                             .old_log = path_of(x.old_log, c->data, "converting/old"),
+                                             .old_log = folder_path(x.old_log, c->data, "converting/old"),
                                              .data_dir = x.staging,
                                              .name = c->name,
                                              .advertise = c->peer_advertise,

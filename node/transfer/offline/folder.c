@@ -11,6 +11,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+const char *folder_path(char out[FOLDER_PATH_SIZE], const char *dir, const char *name)
+{
+    if (snprintf(out, FOLDER_PATH_SIZE, "%s/%s", dir, name) >= FOLDER_PATH_SIZE)
+        out[0] = 0;
+    return out;
+}
+
+bool folder_has(const char *dir, const char *name)
+{
+    char path[FOLDER_PATH_SIZE];
+    return access(folder_path(path, dir, name), F_OK) == 0;
+}
+
 int folder_owner_become(const char *data)
 {
     struct stat st;
@@ -25,22 +38,19 @@ int folder_owner_become(const char *data)
 
 bool folder_is_new(const char *data)
 {
-    char path[4200];
-    snprintf(path, sizeof path, "%s/lock", data);
-    return access(path, F_OK) != 0 && errno == ENOENT;
+    return !folder_has(data, "lock") && errno == ENOENT;
 }
 
 int folder_lock(const char *data, bool *live_r)
 {
-    char path[4200];
+    char path[FOLDER_PATH_SIZE];
     struct err_detail e;
     int rc = store_format_check(data, &e);
     if (rc) {
         fprintf(stderr, "maild: %s\n", e.text);
         return rc;
     }
-    snprintf(path, sizeof path, "%s/lock", data);
-    int fd = open(path, O_RDWR | O_CLOEXEC);
+    int fd = open(folder_path(path, data, "lock"), O_RDWR | O_CLOEXEC);
     if (fd < 0) {
         fprintf(stderr, "maild: %s: %s\n", path, strerror(errno));
         return ERR_IO;

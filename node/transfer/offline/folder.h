@@ -4,6 +4,12 @@
 
 #include <stdbool.h>
 
+enum { FOLDER_PATH_SIZE = 4400 };
+
+/* Writes DIR/NAME to `out`, and returns that. A path that is too long becomes "", which names no file. */
+const char *folder_path(char out[FOLDER_PATH_SIZE], const char *dir, const char *name);
+bool folder_has(const char *dir, const char *name);
+
 /* Where root runs the command and the folder is another user's, the process becomes that user, for good: the node could not
  * open what root made. Says on standard error what is wrong. 0 or err.h. */
 int folder_owner_become(const char *data);

@@ -107,23 +107,18 @@ static int look(const struct config *c, struct recovery *r, struct count *n, str
 
 /* ---- recover ---- */
 
-static void marker_path(const char *data, char *out, size_t n)
-{
-    snprintf(out, n, "%s/recovering", data);
-}
+static const char marker[] = "recovering";
 
 bool recover_is_unfinished(const char *data)
 {
-    char path[4200];
-    marker_path(data, path, sizeof path);
-    return access(path, F_OK) == 0;
+    return folder_has(data, marker);
 }
 
 /* While the marker exists the state holds all of the old log, and the log on disk may be anything. */
 static int marker_set(const char *data, bool on, struct err_detail *e)
 {
-    char path[4200];
-    marker_path(data, path, sizeof path);
+    char path[FOLDER_PATH_SIZE];
+    folder_path(path, data, marker);
     int dir = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int fd = on ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
     bool done = dir >= 0 && (on ? fd >= 0 : fsync(dir) == 0 && unlink(path) == 0) && fsync(dir) == 0;

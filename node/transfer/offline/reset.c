@@ -24,11 +24,9 @@ static int failed(const char *what, const char *path)
 
 static int parts_move(const char *data, const char *to)
 {
-    char old[4400], new[4400];
+    char old[FOLDER_PATH_SIZE], new[FOLDER_PATH_SIZE];
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        snprintf(old, sizeof old, "%s/%s", data, parts[i]);
-        snprintf(new, sizeof new, "%s/%s", to, parts[i]);
-        if (rename(old, new) && errno != ENOENT)
+        if (rename(folder_path(old, data, parts[i]), folder_path(new, to, parts[i])) && errno != ENOENT)
             return failed("cannot move", old);
     }
     sync();

@@ -77,28 +77,15 @@ static bool progress(void *arg, const struct backup_progress *p)
 
 /* ---- the folder ---- */
 
-static void path_of(const struct config *c, const char *name, char *out, size_t n)
-{
-    snprintf(out, n, "%s/%s", c->data, name);
-}
-
-static bool has(const char *data, const char *name)
-{
-    char path[4200];
-    snprintf(path, sizeof path, "%s/%s", data, name);
-    return access(path, F_OK) == 0;
-}
-
 bool restore_is_unfinished(const char *data)
 {
-    return has(data, "restoring");
+    return folder_has(data, "restoring");
 }
 
 static int file_touch(struct restoring *r, const char *name)
 {
-    char path[4200];
-    path_of(r->c, name, path, sizeof path);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    char path[FOLDER_PATH_SIZE];
+    int fd = open(folder_path(path, r->c->data, name), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     int rc = fd >= 0 && fsync(fd) == 0 ? 0 : err_set(&r->e, ERR_IO, "cannot create %s: %s", path, strerror(errno));
     if (fd >= 0)
         close(fd);
@@ -121,18 +108,17 @@ static int folder_prepare(struct restoring *r)
 {
     static const char *const parts[] = {"state", "raft", "raft.mark", "held", "node"};
     const char *data = r->c->data;
-    char path[4200];
+    char path[FOLDER_PATH_SIZE];
     bool again = restore_is_unfinished(data);
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        if (!has(data, parts[i]))
+        if (!folder_has(data, parts[i]))
             continue;
         if (!again)
             return err_set(&r->e, ERR_EXISTS,
                            "%s already contains a node's data. To restore a backup there, first move that data aside "
                            "with maild reset --config %s",
                            data, r->c->path);
-        path_of(r->c, parts[i], path, sizeof path);
-        tree_remove(path);
+        tree_remove(folder_path(path, data, parts[i]));
     }
     return file_touch(r, "restoring");
 }
@@ -149,11 +135,10 @@ static int entry_give(const char *path, const struct stat *st, int type, struct 
 /* Run by root, it leaves nothing that the node's user cannot open. */
 static int folder_finish(struct restoring *r)
 {
-    char path[4200];
+    char path[FOLDER_PATH_SIZE];
     struct stat st;
     sync();
-    path_of(r->c, "restoring", path, sizeof path);
-    if (unlink(path) != 0 || stat(r->c->data, &st) != 0)
+    if (unlink(folder_path(path, r->c->data, "restoring")) != 0 || stat(r->c->data, &st) != 0)
         return err_set(&r->e, ERR_IO, "%s: %s", path, strerror(errno));
     owner = st.st_uid;
     group = st.st_gid;
