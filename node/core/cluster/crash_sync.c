@@ -3,6 +3,7 @@
 #include "node/core/cluster/crash_sync.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/crash/blocks.h"
 #include "node/core/crash/handler.h"
@@ -26,8 +27,7 @@ struct crash_sync {
 static void set_write(struct buf *out)
 {
     json_t *set = crashes_copy();
-    size_t n = json_dumpb(set, NULL, 0, JSON_COMPACT);
-    buf_commit(out, json_dumpb(set, (char *)buf_reserve(out, n), n, JSON_COMPACT));
+    json_append(out, set, JSON_COMPACT);
     json_decref(set);
 }
 

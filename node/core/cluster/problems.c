@@ -35,11 +35,8 @@ static bool is_trouble(const struct member_status *m)
 
 static size_t find(struct slice text, const char *mark)
 {
-    size_t n = strlen(mark);
-    for (size_t i = 0; i + n <= text.n; i++)
-        if (memcmp(text.p + i, mark, n) == 0)
-            return i;
-    return text.n;
+    const uint8_t *found = text.n ? memmem(text.p, text.n, mark, strlen(mark)) : NULL;
+    return found ? (size_t)(found - text.p) : text.n;
 }
 
 bool problems_member_answers(const struct member_status *m)

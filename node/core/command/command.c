@@ -2,11 +2,6 @@
 
 #include "store/command.pb-c.h"
 
-static char *text(struct arena *a, struct slice s)
-{
-    return arena_str(a, s);
-}
-
 static Merlion__UidRange **ranges(struct arena *a, const struct uid_set *set, size_t *n_r)
 {
     *n_r = set ? set->n : 0;
@@ -24,7 +19,7 @@ static char **texts(struct arena *a, const struct slice *in, unsigned n)
 {
     char **out = arena_alloc(a, (n + 1) * sizeof *out);
     for (unsigned i = 0; i < n; i++)
-        out[i] = text(a, in[i]);
+        out[i] = arena_str(a, in[i]);
     return out;
 }
 
@@ -67,7 +62,7 @@ static void pack_deliver(struct arena *a, Merlion__Command *c, const struct writ
     op->n_accounts = w->account_n;
     op->accounts = (uint64_t *)w->accounts;
     op->internal_ms = w->messages[0].internal_ms;
-    op->sender = text(a, w->sender);
+    op->sender = arena_str(a, w->sender);
     if (w->identified)
         op->fingerprint = (ProtobufCBinaryData){sizeof w->receipt, (uint8_t *)w->receipt};
     op->again = p->again;
@@ -149,7 +144,7 @@ static void pack_create(struct arena *a, Merlion__Command *c, const struct write
     (void)p;
     OP(MailboxCreate, mailbox_create, MAILBOX_CREATE);
     op->account = w->account;
-    op->name = text(a, w->name);
+    op->name = arena_str(a, w->name);
     op->use = w->use;
 }
 
@@ -158,7 +153,7 @@ static void pack_delete(struct arena *a, Merlion__Command *c, const struct write
     (void)p;
     OP(MailboxDelete, mailbox_delete, MAILBOX_DELETE);
     op->account = w->account;
-    op->name = text(a, w->name);
+    op->name = arena_str(a, w->name);
 }
 
 static void pack_rename(struct arena *a, Merlion__Command *c, const struct write *w, const struct command_parts *p)
@@ -166,8 +161,8 @@ static void pack_rename(struct arena *a, Merlion__Command *c, const struct write
     (void)p;
     OP(MailboxRename, mailbox_rename, MAILBOX_RENAME);
     op->account = w->account;
-    op->from = text(a, w->name);
-    op->to = text(a, w->name_to);
+    op->from = arena_str(a, w->name);
+    op->to = arena_str(a, w->name_to);
 }
 
 static void pack_subscribe(struct arena *a, Merlion__Command *c, const struct write *w, const struct command_parts *p)
@@ -175,7 +170,7 @@ static void pack_subscribe(struct arena *a, Merlion__Command *c, const struct wr
     (void)p;
     OP(Subscribe, subscribe, SUBSCRIBE);
     op->account = w->account;
-    op->name = text(a, w->name);
+    op->name = arena_str(a, w->name);
     op->on = w->subscribe;
 }
 
@@ -183,7 +178,7 @@ static void pack_rights(struct arena *a, Merlion__Command *c, const struct write
 {
     OP(SetRights, set_rights, SET_RIGHTS);
     op->mailbox = w->mailbox;
-    op->member = text(a, p->member.n > 0 ? p->member : w->name);
+    op->member = arena_str(a, p->member.n > 0 ? p->member : w->name);
     op->mode = modes[w->mode];
     op->rights = w->flags;
 }
@@ -199,7 +194,7 @@ static void pack_notes(struct arena *a, Merlion__Command *c, const struct write 
     for (unsigned i = 0; i < w->note_n; i++) {
         Merlion__Note *n = op->notes[i] = arena_alloc(a, sizeof *n);
         merlion__note__init(n);
-        n->name = text(a, w->notes[i].name);
+        n->name = arena_str(a, w->notes[i].name);
         n->value = (ProtobufCBinaryData){w->notes[i].value.n, (uint8_t *)(uintptr_t)w->notes[i].value.p};
         n->gone = w->notes[i].gone;
     }

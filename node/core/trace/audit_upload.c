@@ -12,7 +12,6 @@ enum {
 
 struct audit_upload {
     struct background_job *job;
-    struct waiter waiter;
     uint64_t written; /* trace_audit_written before the last complete pass */
     int64_t since_ms; /* the notes before it have been compared */
 };
@@ -47,7 +46,7 @@ static int batch_upload(struct audit_upload *u, struct slice *notes)
     command.op_case = MERLION__COMMAND__OP_AUDIT_APPEND;
     command.audit_append = &op;
     if (op.n_events > 0)
-        rc = write_command(u->job->services, &u->waiter, &command, NULL, NULL, &u->job->error);
+        rc = write_command_within(u->job->services, WRITE_WAIT_MS, &command, &u->job->error);
     arena_close(&arena);
     return rc;
 }
@@ -93,16 +92,7 @@ struct audit_upload *audit_upload_new(void)
 {
     struct audit_upload *u = mem_alloc(sizeof *u);
     *u = (struct audit_upload){.written = UINT64_MAX};
-    waiter_init(&u->waiter);
-    u->waiter.wait_ms = WRITE_WAIT_MS;
     return u;
 }
 
-static void upload_close(struct background_job *job)
-{
-    struct audit_upload *u = job->state;
-    waiter_close(&u->waiter);
-    mem_free(u);
-}
-
-const struct background_calls audit_upload_job = {.run = upload_run, .close = upload_close};
+const struct background_calls audit_upload_job = {.run = upload_run, .close = background_state_free};

@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "node/core/trace/filter.h"
 #include "node/core/trace/note.h"
 
@@ -43,12 +44,6 @@ struct numbers {
     size_t n;
 };
 
-static int ascending(const void *a, const void *b)
-{
-    unsigned x = *(const unsigned *)a, y = *(const unsigned *)b;
-    return x < y ? -1 : x > y;
-}
-
 static unsigned number_of(const char *file, const char *name)
 {
     size_t n = strlen(name);
@@ -74,7 +69,7 @@ static struct numbers numbers_read(const char *folder, const char *name)
     if (d)
         closedir(d);
     if (all.n)
-        qsort(all.list, all.n, sizeof *all.list, ascending);
+        qsort(all.list, all.n, sizeof *all.list, order_u32);
     return all;
 }
 

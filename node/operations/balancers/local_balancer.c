@@ -1,9 +1,11 @@
 #include "node/operations/balancers/local_balancer.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/hash.h"
 #include "base/inside.h"
 #include "base/mem.h"
+#include "base/split.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -21,8 +23,7 @@ enum {
 static struct slice line_find(const char *text, const char *first, const char *second)
 {
     for (struct slice rest = slice_str(text); rest.n > 0;) {
-        struct slice line = slice_first(rest, slice_find(rest, '\n'));
-        rest = slice_from(rest, line.n < rest.n ? line.n + 1 : rest.n);
+        struct slice line = split_next(&rest, '\n');
         if (slice_eq(slice_word(&line), slice_str(first)) &&
             (!second || slice_eq(slice_word(&line), slice_str(second))))
             return line.n > 0 ? slice_trim(line) : SLICE_LITERAL("");
@@ -39,11 +40,7 @@ void local_balancer_poll(struct local_balancer *b, bool is_excused)
 {
     const int64_t now = clock_steady_ms();
     char text[sizeof b->text] = "";
-    const int fd = open(STATE_PATH, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)!read(fd, text, sizeof text - 1);
-        close(fd);
-    }
+    (void)file_read_start(AT_FDCWD, STATE_PATH, text, sizeof text - 1);
     if (line_find(text, "beat", NULL).n > 0 && checksum64(slice_str(text)) != b->checksum) {
         memcpy(b->text, text, sizeof text);
         b->checksum = checksum64(slice_str(text));

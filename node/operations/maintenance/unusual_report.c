@@ -1,6 +1,7 @@
 #include "node/operations/maintenance/unusual_report.h"
 
 #include "base/log.h"
+#include "base/utc.h"
 #include "node/identity/auth/protocols.h"
 #include "node/core/cluster/writes.h"
 #include "node/transport/outbound/queue/deliver/letter.h"
@@ -10,7 +11,6 @@
 #include "protocol/smtp/warning.h"
 
 #include <stdio.h>
-#include <time.h>
 
 enum { MIB = 1024 * 1024 };
 
@@ -45,10 +45,8 @@ void unusual_reporter_init(struct unusual_reporter *r, struct services *s, struc
 
 static void login_describe(const struct activity_login *login, struct event *e)
 {
-    char when[32];
-    struct tm tm = {0};
-    gmtime_r(&(time_t){login->time}, &tm);
-    strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &tm);
+    char when[UTC_TEXT_SIZE];
+    utc_text(1000LL * login->time, UTC_MINUTE, when);
     snprintf(e->detail, sizeof e->detail, "%s login from %s at %s",
              login->protocol == ACTIVITY_WEB ? "web" : login_protocols[login->protocol].name,
              activity_login_address(login, e->client), when);

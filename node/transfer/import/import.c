@@ -6,7 +6,6 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 struct import {
@@ -26,13 +25,6 @@ struct imports {
 };
 
 /* ---- on its thread ---- */
-
-static int64_t processor_us(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
-    return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
-}
 
 /* All imports together have half of the processors, and one of them half of one. */
 static void rest(const struct imports *im, int64_t worked_us, int64_t since_us)
@@ -103,10 +95,10 @@ static void serve(struct import *im)
     int rc =
         stream_answer(&i->stream, json_pack("{s:I, s:b}", "message_max", (json_int_t)i->message_max, "maps", true));
     while (rc == 0 && (rc = stream_line(&i->stream, &line)) == 0) {
-        int64_t since = clock_steady_us(), worked = processor_us();
+        int64_t since = clock_steady_us(), worked = clock_thread_us();
         rc = line_answer(i, line);
         json_decref(line);
-        rest(im->imports, processor_us() - worked, since);
+        rest(im->imports, clock_thread_us() - worked, since);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "node/mailbox/objectstore/storage.h"
 #include "node/transfer/stream/restore_target.h"
 #include "node/transfer/stream/transfer.h"
+#include "protocol/admin/import.h"
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
 #include "protocol/mime/opaque.h"
@@ -146,11 +147,6 @@ static void withheld_report(struct load_target *target, const char *what, struct
 }
 
 /* ---- accounts ---- */
-
-static bool is_over_quota(int rc)
-{
-    return rc == ERR_QUOTA || rc == ERR_MESSAGES;
-}
 
 static int live_view_open(struct restoring *r, struct store_view **v_r)
 {
@@ -323,7 +319,7 @@ static int one_restore(struct restoring *r)
     if (o->mailbox && store_mailbox_find(r->scratch.view, was.id, slice_str(o->mailbox), &m) != 0)
         return err_set(r->e, ERR_NOTFOUND, "in restore point %s, %s has no mailbox %s", point, o->account, o->mailbox);
     rc = rc ? rc : account_restore(r, &was, account);
-    if (is_over_quota(rc)) {
+    if (import_is_over_quota(rc)) {
         struct err_detail why = *r->e;
         return err_set(r->e, rc, "%s was not restored completely: %s", o->account, why.text);
     }
@@ -349,9 +345,9 @@ static bool next_restore(void *arg, const struct store_account *was)
         rc = account_restore(r, was, account);
     else if (rc == 0 && r->o->retained_domain)
         r->o->removed(r->o->arg, was->address);
-    if (is_over_quota(rc))
+    if (import_is_over_quota(rc))
         r->o->over_quota(r->o->arg, was->address, r->e->text);
-    r->status = is_over_quota(rc) ? 0 : rc;
+    r->status = import_is_over_quota(rc) ? 0 : rc;
     return r->status == 0;
 }
 
