@@ -57,12 +57,10 @@ static enum ctl_exit pages_write(const struct options *o, struct connection *c, 
     struct err_detail detail;
     bool csv = slice_eq(json_get_slice(args, "format"), SLICE_LITERAL("csv"));
     for (bool first = true, more = true; more; first = false) {
-        struct admin_answer answer;
+        struct admin_answer answer = {0};
         int rc = connection_ask(c, o->verb->name, args, &answer, &detail);
-        if (rc)
-            return ctl_fail(o, rc, detail.text, NULL);
-        if (answer.kind == ADMIN_ERROR) {
-            enum ctl_exit code = ctl_fail(o, answer.code, answer.text, answer.hint);
+        enum ctl_exit code = ctl_answer_check(o, rc, &detail, &answer);
+        if (code != CTL_OK) {
             admin_answer_close(&answer);
             return code;
         }

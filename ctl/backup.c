@@ -18,15 +18,12 @@
 
 enum { PIPE_POLL_MS = 10 };
 
-/* Takes the reference to args, and reports an error. The caller closes *answer_r in any case. */
+/* Like ctl_ask, but takes the reference to args. */
 static enum ctl_exit step(const struct options *o, const char *verb, json_t *args, struct admin_answer *answer_r)
 {
-    struct err_detail e;
-    const int rc = connection_ask_once(o, o->timeout_s, verb, args, answer_r, &e);
+    const enum ctl_exit code = ctl_ask(o, verb, args, answer_r);
     json_decref(args);
-    if (rc)
-        return ctl_fail(o, rc, e.text, NULL);
-    return answer_r->kind == ADMIN_OK ? CTL_OK : ctl_fail(o, answer_r->code, answer_r->text, answer_r->hint);
+    return code;
 }
 
 static enum ctl_exit setting_set(const struct options *o, const char *arg, const char *name, json_t *notes)

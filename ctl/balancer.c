@@ -3,7 +3,6 @@
 
 #include "base/json.h"
 #include "ctl/balancer_local.h"
-#include "ctl/connection.h"
 #include "ctl/run.h"
 
 #include <arpa/inet.h>
@@ -473,22 +472,19 @@ enum ctl_exit balancer_config_run(const struct options *o)
     struct admin_answer a;
     struct err_detail e;
     struct buf text = {0};
-    enum ctl_exit code = CTL_OK;
-    int rc = connection_ask_once(o, o->timeout_s, o->verb->name, o->args, &a, &e);
-    if (rc)
-        return ctl_fail(o, rc, e.text, NULL);
+    enum ctl_exit code = ctl_ask(o, o->verb->name, o->args, &a);
+    if (code != CTL_OK)
+        return code;
     const json_t *nodes = json_object_get(a.data, "nodes");
     for (size_t i = 0; !json_get_bool(o->args, "on_node") && i < json_array_size(nodes); i++)
         node_resolve(json_array_get(nodes, i));
-    if (a.kind != ADMIN_OK) {
-        code = ctl_fail(o, a.code, a.text, a.hint);
-    } else if ((rc = balancer_config_write(o->args, a.data, &text, &e)) != 0) {
+    int rc = balancer_config_write(o->args, a.data, &text, &e);
+    if (rc)
         code = ctl_fail(o, rc, e.text, "see: mailctl balancer config --help");
-    } else if (is_haproxy(o->args) && (rc = balancer_local_add(&text, &e)) != 0) {
+    else if (is_haproxy(o->args) && (rc = balancer_local_add(&text, &e)) != 0)
         code = ctl_fail(o, rc, e.text, "see FILES in merlion-setup(8)");
-    } else {
+    else
         code = ctl_file_print(o, "config", buf_slice(&text));
-    }
     buf_close(&text);
     admin_answer_close(&a);
     return code;

@@ -1,7 +1,6 @@
 #include "ctl/firewall.h"
 
 #include "base/json.h"
-#include "ctl/connection.h"
 #include "ctl/run.h"
 
 #include <netdb.h>
@@ -89,16 +88,12 @@ enum ctl_exit firewall_run(const struct options *o)
     struct admin_answer a;
     struct err_detail e;
     struct buf text = {0};
-    enum ctl_exit code;
-    int rc = connection_ask_once(o, o->timeout_s, o->verb->name, o->args, &a, &e);
-    if (rc)
-        return ctl_fail(o, rc, e.text, NULL);
-    if (a.kind != ADMIN_OK)
-        code = ctl_fail(o, a.code, a.text, a.hint);
-    else if ((rc = ruleset_write(a.data, &text, &e)) != 0)
-        code = ctl_fail(o, rc, e.text, "add the name to DNS or /etc/hosts");
-    else
-        code = ctl_file_print(o, "rules", buf_slice(&text));
+    enum ctl_exit code = ctl_ask(o, o->verb->name, o->args, &a);
+    if (code == CTL_OK) {
+        const int rc = ruleset_write(a.data, &text, &e);
+        code = rc ? ctl_fail(o, rc, e.text, "add the name to DNS or /etc/hosts")
+                  : ctl_file_print(o, "rules", buf_slice(&text));
+    }
     buf_close(&text);
     admin_answer_close(&a);
     return code;

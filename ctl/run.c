@@ -107,6 +107,26 @@ enum ctl_exit ctl_fail(const struct options *o, int code, const char *error, con
     return fail(o, code, error, hint ? hint : hint_of(o, code));
 }
 
+enum ctl_exit ctl_answer_check(const struct options *o, int rc, const struct err_detail *e,
+                               const struct admin_answer *a)
+{
+    if (rc)
+        return ctl_fail(o, rc, e->text, NULL);
+    return a->kind == ADMIN_OK ? CTL_OK : ctl_fail(o, a->code, a->text, a->hint);
+}
+
+enum ctl_exit ctl_ask(const struct options *o, const char *verb, json_t *args, struct admin_answer *answer_r)
+{
+    struct err_detail e;
+
+    *answer_r = (struct admin_answer){0};
+    int rc = connection_ask_once(o, o->timeout_s, verb, args, answer_r, &e);
+    enum ctl_exit code = ctl_answer_check(o, rc, &e, answer_r);
+    if (code != CTL_OK)
+        admin_answer_close(answer_r);
+    return code;
+}
+
 enum ctl_exit ctl_fail_lines(const struct options *o, int code, const char *error, json_t *lines)
 {
     struct buf line = {0};

@@ -83,16 +83,12 @@ static enum ctl_exit script_upload(const struct options *o, struct slice text)
     struct connection c;
     struct admin_answer answer = {0};
     struct err_detail e;
-    enum ctl_exit code = CTL_OK;
     int rc = connection_open(&c, o, o->timeout_s, &e);
 
     if (rc == 0)
         rc = script_send(&c, o->args, text, &answer, &e);
-    if (rc != 0)
-        code = ctl_fail(o, rc, e.text, NULL);
-    else if (answer.kind == ADMIN_ERROR)
-        code = ctl_fail(o, answer.code, answer.text, answer.hint);
-    else
+    enum ctl_exit code = ctl_answer_check(o, rc, &e, &answer);
+    if (code == CTL_OK)
         code = ctl_data_print(o, answer.data);
     admin_answer_close(&answer);
     connection_close(&c);
@@ -155,16 +151,12 @@ enum ctl_exit ctl_sieve_get(const struct options *o)
     struct admin_answer answer = {0};
     struct err_detail e;
     struct buf text = {0};
-    enum ctl_exit code;
     int rc = connection_open(&c, o, o->timeout_s, &e);
 
     if (rc == 0)
         rc = script_fetch(&c, o->args, &text, &answer, &e);
-    if (rc != 0)
-        code = ctl_fail(o, rc, e.text, NULL);
-    else if (answer.kind == ADMIN_ERROR)
-        code = ctl_fail(o, answer.code, answer.text, answer.hint);
-    else
+    enum ctl_exit code = ctl_answer_check(o, rc, &e, &answer);
+    if (code == CTL_OK)
         code = script_print(o, answer.data, buf_slice(&text));
     admin_answer_close(&answer);
     connection_close(&c);
