@@ -5,7 +5,6 @@
 #include "ctl/audit_dump.h"
 #include "ctl/backup.h"
 #include "ctl/balancer.h"
-#include "ctl/directory.h"
 #include "ctl/firewall.h"
 #include "ctl/follow.h"
 #include "ctl/groupware_export.h"
@@ -41,17 +40,30 @@ static int setting_value_read(struct options *o, struct err_detail *detail)
     return rv;
 }
 
-static int source_password_read(struct options *o, struct err_detail *e)
+/* Adds a password that exists already to the arguments. */
+static int password_add(struct options *o, const char *prompt, struct err_detail *e)
 {
     struct buf password = {0};
+    int rv = secret_read(o->password_stdin, prompt, &password, e);
 
-    if (!o->password_stdin && (!json_object_get(o->args, "from") || json_object_get(o->args, "oauth")))
-        return 0;
-    int rv = secret_read(o->password_stdin, "Password on the old server: ", &password, e);
     if (rv == 0 && json_object_set_new(o->args, "password", json_string((const char *)buf_slice(&password).p)) != 0)
         rv = err_set(e, ERR_INVALID, "the password is not valid UTF-8");
     buf_wipe(&password);
     return rv;
+}
+
+static int source_password_read(struct options *o, struct err_detail *e)
+{
+    if (!o->password_stdin && (!json_object_get(o->args, "from") || json_object_get(o->args, "oauth")))
+        return 0;
+    return password_add(o, "Password on the old server: ", e);
+}
+
+static int directory_password_take(struct options *o, struct err_detail *e)
+{
+    if (json_string_length(json_object_get(o->args, "bind_dn")) > 0)
+        return password_add(o, "Service account's password: ", e);
+    return o->password_stdin || json_object_get(o->args, "login") ? password_add(o, "User's password: ", e) : 0;
 }
 
 /* One setting takes effect on mail at once. */

@@ -273,9 +273,7 @@ static int secret_take(struct options *o, struct err_detail *detail)
             rv = err_set(detail, ERR_INVALID, "the input is not valid UTF-8");
         if (value)
             json_object_set_new(o->args, a->name, value);
-        if (secret.base)
-            mem_wipe(secret.base, secret.cap);
-        buf_close(&secret);
+        buf_wipe(&secret);
         return rv;
     }
     if (o->password_stdin && !command_of(o)->work) /* an import reads it later */
