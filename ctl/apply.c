@@ -67,11 +67,6 @@ static json_int_t number(const struct talk *t, const char *name)
     return json_get_int(t->answer.data, name);
 }
 
-static bool flag(const struct options *o, const char *name)
-{
-    return json_get_bool(o->args, name);
-}
-
 /* ---- there ---- */
 
 static void notes_print(const struct talk *t)
@@ -91,7 +86,7 @@ static bool file_read(struct talk *t, struct buf *text)
     const char *path = json_get_string(t->o->args, "file");
     char full[PATH_MAX];
     struct apply_input in = {.is_table = is_table_name(path),
-                             .skips_invalid = flag(t->o, "skip_invalid"),
+                             .skips_invalid = ctl_flag(t->o, "skip_invalid"),
                              .domain =
                                  slice_str(realpath(path, full) ? basename(dirname(full)) : ""), /* as in cPanel */
                              .notes = t->notes};
@@ -351,7 +346,7 @@ static enum ctl_exit planned(struct talk *t)
 
     if (number(t, "wrong") > 0)
         return wrong(t, ERR_INVALID, "invalid: nothing was changed");
-    if (json_get_bool(t->answer.data, "one_zone") && !flag(t->o, "dry_run"))
+    if (json_get_bool(t->answer.data, "one_zone") && !ctl_flag(t->o, "dry_run"))
         return ctl_fail(t->o, ERR_TIMEOUT, "the cluster matches the file, but a second zone has not confirmed that",
                         "Repeat the command later. See: mailctl status");
     kept_passwords_note(t);
@@ -370,7 +365,7 @@ static enum ctl_exit planned(struct talk *t)
     json_t *preview = json_incref(json_object_get(t->answer.data, "preview"));
     bool good = lines_take(t, t->o->json ? NULL : stdout);
     fflush(stdout);
-    if (good && (flag(t->o, "dry_run") || changes == 0))
+    if (good && (ctl_flag(t->o, "dry_run") || changes == 0))
         t->code = answer_show(t, "to_make", changes);
     else if (good && passwords && t->o->json && !json_object_get(t->o->args, "passwords"))
         t->code = ctl_fail(t->o, ERR_INVALID, "with --json, generated passwords require --passwords FILE", NULL);
@@ -402,7 +397,7 @@ static bool invalid_lines_drop(struct talk *t, struct buf *text)
         if (code && strcmp(code, "alias-conflict") == 0) /* skipping one row would give its mail to the other */
             return false;
     }
-    for (struct csv_cursor at = {buf_slice(text), 1}; flag(t->o, "skip_invalid") && at.rest.n > 0;) {
+    for (struct csv_cursor at = {buf_slice(text), 1}; ctl_flag(t->o, "skip_invalid") && at.rest.n > 0;) {
         const unsigned line = at.line;
         const struct slice row = csv_line_take(&at);
         for (size_t i = 0; i < json_array_size(details) && slice_trim(row).n > 0; i++)
@@ -460,7 +455,7 @@ enum ctl_exit apply_export(const struct options *o)
 {
     struct talk t;
 
-    if (talk_begin(&t, o) && ask(&t, json_pack("{s:b}", "hashes", flag(o, "hashes"))) && lines_take(&t, stdout) &&
+    if (talk_begin(&t, o) && ask(&t, json_pack("{s:b}", "hashes", ctl_flag(o, "hashes"))) && lines_take(&t, stdout) &&
         (fflush(stdout) != 0 || ferror(stdout)))
         t.code = ctl_fail(o, ERR_IO, "cannot write the output", NULL);
     return talk_end(&t);

@@ -17,11 +17,6 @@ struct transfer {
     const char *login;
 };
 
-static const char *option(const struct handing *x, const char *name)
-{
-    return json_get_string(x->h->o->args, name);
-}
-
 static int node_ask(struct upload *u, json_t *line, struct slice data, json_t **answer_r)
 {
     struct handing *x = container_of(u, struct transfer, upload)->handing;
@@ -131,7 +126,7 @@ static int kind_read(struct handing *x, const char *source, bool is_contacts, st
                                     .report = report,
                                     .leave = leave,
                                     .user = x->h->who->account,
-                                    .into = option(x, "into"),
+                                    .into = ctl_arg(x->h->o, "into"),
                                     .is_contacts = is_contacts,
                                     .is_dry = x->dry,
                                     .overwrites = handing_option(x, "overwrite"),
@@ -141,7 +136,8 @@ static int kind_read(struct handing *x, const char *source, bool is_contacts, st
                                                  : handing_option(x, "allow_deletions") ? DELETE_ANY
                                                                                         : DELETE_FEW,
                                     .counts = x->h->groupware.counts[is_contacts]}};
-    const struct interchange_reader options = {.charset = option(x, "charset"), .date_order = option(x, "date_order")};
+    const struct interchange_reader options = {.charset = ctl_arg(x->h->o, "charset"),
+                                               .date_order = ctl_arg(x->h->o, "date_order")};
     int rc =
         groupware_is_server(source) ? server_read(&t, source, e) : groupware_files_read(&t.upload, source, options, e);
     if (upload_end(&t.upload))

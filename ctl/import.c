@@ -88,16 +88,6 @@ static void *worker(void *arg)
 
 /* ---- who, and from where ---- */
 
-static const char *arg(const struct options *o, const char *name)
-{
-    return json_get_string(o->args, name);
-}
-
-static bool flag(const struct options *o, const char *name)
-{
-    return json_get_bool(o->args, name);
-}
-
 static bool is_stdin(const char *path)
 {
     return path && (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdin") == 0);
@@ -117,13 +107,13 @@ static int accounts_read(struct accounts *a, const char *path, const struct movi
 /* IMAP wants one, unless the table has them. */
 static int password_take(const struct options *o, struct buf *password, struct err_detail *e)
 {
-    const char *from = arg(o, "from");
+    const char *from = ctl_arg(o, "from");
     bool is_server = (from && (!is_mail(o) || strncmp(from, "imap", 4) == 0) && strstr(from, "://")) ||
                      json_object_get(o->args, "groupware");
-    bool asked = is_server && (!arg(o, "users") || arg(o, "login") || (!is_mail(o) && o->password_stdin));
-    if (arg(o, "oauth"))
+    bool asked = is_server && (!ctl_arg(o, "users") || ctl_arg(o, "login") || (!is_mail(o) && o->password_stdin));
+    if (ctl_arg(o, "oauth"))
         return 0;
-    if (asked && o->password_stdin && is_stdin(arg(o, "users")))
+    if (asked && o->password_stdin && is_stdin(ctl_arg(o, "users")))
         return err_set(e, ERR_INVALID, "--users and --password-stdin cannot both read standard input");
     return asked ? secret_read(o->password_stdin, "Password on the old server: ", password, e) : 0;
 }
@@ -133,25 +123,25 @@ static int who_take(const struct options *o, struct accounts *a, struct err_deta
     struct buf password = {0};
     if (json_get_int(o->args, "jobs") > JOBS_MAX)
         return err_set(e, ERR_INVALID, "--jobs: at most %d users can be imported in parallel", JOBS_MAX);
-    const bool is_for_all = flag(o, "all") || arg(o, "domain");
-    if ((arg(o, "user") != NULL) + (arg(o, "users") != NULL) + is_for_all != 1)
+    const bool is_for_all = ctl_flag(o, "all") || ctl_arg(o, "domain");
+    if ((ctl_arg(o, "user") != NULL) + (ctl_arg(o, "users") != NULL) + is_for_all != 1)
         return err_set(e, ERR_INVALID, "specify either --user ADDRESS%s or --users FILE",
                        is_mail(o) ? "" : ", --domain DOMAIN, --all");
-    if (!arg(o, "from") && !arg(o, "users"))
+    if (!ctl_arg(o, "from") && !ctl_arg(o, "users"))
         return err_set(e, ERR_INVALID, "FROM is missing: %s",
                        is_mail(o) ? "a Maildir, an mbox file or an IMAP URL" : "a file, a directory or a server");
     int rc = password_take(o, &password, e);
-    const struct moving m = {.account = arg(o, "user"),
-                             .from = arg(o, "from"),
-                             .login = arg(o, "login"),
-                             .sieve = arg(o, "sieve"),
+    const struct moving m = {.account = ctl_arg(o, "user"),
+                             .from = ctl_arg(o, "from"),
+                             .login = ctl_arg(o, "login"),
+                             .sieve = ctl_arg(o, "sieve"),
                              .password = buf_len(&password) ? (const char *)buf_slice(&password).p : NULL};
     if (rc == 0 && m.account)
         accounts_add(a, &m);
     else if (rc == 0 && is_for_all)
         rc = groupware_users_list(o, m, true, a, e);
     else if (rc == 0)
-        rc = accounts_read(a, arg(o, "users"), &m, e);
+        rc = accounts_read(a, ctl_arg(o, "users"), &m, e);
     buf_wipe(&password);
     return rc;
 }
@@ -204,7 +194,7 @@ static void run(struct work *w)
 {
     size_t jobs = (size_t)json_get_int(w->o->args, "jobs");
     pthread_t threads[JOBS_MAX];
-    const bool as_json = flag(w->o, "progress"), shown = !as_json && !w->o->json && isatty(STDERR_FILENO);
+    const bool as_json = ctl_flag(w->o, "progress"), shown = !as_json && !w->o->json && isatty(STDERR_FILENO);
     const int64_t interval_ms = as_json ? PROGRESS_JSON_MS : shown ? PROGRESS_TERMINAL_MS : PROGRESS_LINE_MS;
     int64_t line_ms = clock_steady_ms() + (shown ? 0 : interval_ms);
     jobs = jobs == 0 ? JOBS : jobs;
@@ -253,7 +243,8 @@ static json_int_t differences(const struct hand_in *h)
 /* Apart from what is left behind. */
 static bool is_complete(const struct hand_in *h)
 {
-    return h->status == 0 && !h->is_partial && differences(h) == h->skipped && !flag(h->o, "check") && !h->new_since_ms;
+    return h->status == 0 && !h->is_partial && differences(h) == h->skipped && !ctl_flag(h->o, "check") &&
+           !h->new_since_ms;
 }
 
 /* --check. The table's quota is the one that an import would set. */
@@ -286,7 +277,7 @@ static json_t *row_json(struct hand_in *h)
     if (!is_mail(h->o))
         return groupware_row(h->o, &h->groupware, h->who->account, h->status ? h->e.text : "");
     const int64_t until_ms = h->source_status.paused_until_ms;
-    json_t *sizes = flag(h->o, "check") ? sizes_json(h) : json_object();
+    json_t *sizes = ctl_flag(h->o, "check") ? sizes_json(h) : json_object();
     json_t *row = counts_json(h);
     json_object_update_new(row, json_pack("{s:s, s:o, s:b, s:I, s:I}", "error_code", error_code(h), "paused_until_ms",
                                           until_ms ? json_integer(until_ms) : json_null(), "equal",
@@ -318,13 +309,13 @@ static json_t *summary_json(const struct work *w, const json_t *rows, bool whole
     struct buf b = {0};
     json_int_t found = total(rows, "found");
     const char *noun = is_mail(w->o) ? "message" : "item";
-    if (flag(w->o, "check"))
+    if (ctl_flag(w->o, "check"))
         return json_string(whole ? "All sources can be read, and fit the quotas." : "The check failed: see above.");
-    if (flag(w->o, "compare") && whole && json_object_get(w->o->args, "accept"))
+    if (ctl_flag(w->o, "compare") && whole && json_object_get(w->o->args, "accept"))
         return json_string("Both sides are equal, except for what is listed above.");
-    if (flag(w->o, "compare") && whole && total(rows, "changed_here"))
+    if (ctl_flag(w->o, "compare") && whole && total(rows, "changed_here"))
         return json_string("Both sides are equal, except for the changes made on this cluster.");
-    if (flag(w->o, "compare"))
+    if (ctl_flag(w->o, "compare"))
         return json_string(whole ? "Both sides are equal."
                                  : "The two sides differ, or could not be compared: see above.");
     buf_printf(&b, "Found %lld %s%s: %lld %s, %lld already present, %lld skipped", found, noun, found == 1 ? "" : "s",
@@ -374,7 +365,7 @@ static void advice_add(const struct work *w, json_t *notes)
     if (atomic_load(&w->tokens.lacks_admin_scope))
         json_array_append_new(notes, json_string("Labels and old mail that users have hidden from IMAP are not "
                                                  "visible. To include them, delegate the scope " GMAIL_ADMIN_SCOPE));
-    if (without_scripts && !arg(w->o, "oauth") && !hand_in_is_job(w->o))
+    if (without_scripts && !ctl_arg(w->o, "oauth") && !hand_in_is_job(w->o))
         json_array_append_new(notes,
                               json_string("Sieve scripts cannot be imported over IMAP. Copy the home directories "
                                           "and name them with --sieve, or use mailctl sieve put."));
@@ -422,7 +413,7 @@ static json_t *data_json(struct work *w)
         json_decref(h->non_mail);
         json_decref(h->list.notes);
         json_decref(h->list.skipped);
-        bool must_be_equal = flag(w->o, "compare") || (flag(w->o, "last") && !hand_in_is_dry(w->o));
+        bool must_be_equal = ctl_flag(w->o, "compare") || (ctl_flag(w->o, "last") && !hand_in_is_dry(w->o));
         whole &= !h->left.has_open_mail && (must_be_equal ? is_complete(h) : h->status == 0 && !h->is_partial);
     }
     import_report_close(&w->report, notes);
@@ -437,8 +428,8 @@ static json_t *data_json(struct work *w)
 static int one_failed(struct work *w, struct err_detail *e)
 {
     struct hand_in *h = &w->of[0];
-    if (!arg(w->o, "user") || h->status == 0 || h->mailboxes || atomic_load(&w->progress.items) ||
-        h->source_status.paused_until_ms || flag(w->o, "progress"))
+    if (!ctl_arg(w->o, "user") || h->status == 0 || h->mailboxes || atomic_load(&w->progress.items) ||
+        h->source_status.paused_until_ms || ctl_flag(w->o, "progress"))
         return 0;
     for (size_t i = 0; !w->o->json && i < json_array_size(h->list.notes); i++)
         fprintf(stderr, "%s\n", json_string_value(json_array_get(h->list.notes, i)));
@@ -467,15 +458,15 @@ static bool new_since_read(const char *text, int64_t *ms_r)
 static int options_take(struct work *w, struct err_detail *e)
 {
     const struct options *o = w->o;
-    const char *since = arg(o, "new_since"), *oauth = arg(o, "oauth");
-    if (flag(o, "check") + flag(o, "compare") + flag(o, "last") + (since != NULL) > 1)
+    const char *since = ctl_arg(o, "new_since"), *oauth = ctl_arg(o, "oauth");
+    if (ctl_flag(o, "check") + ctl_flag(o, "compare") + ctl_flag(o, "last") + (since != NULL) > 1)
         return err_set(e, ERR_INVALID, "use only one of --check, --compare, --last and --new-since");
     if (since && !new_since_read(since, &w->new_since_ms))
         return err_set(
             e, ERR_INVALID,
             "--new-since takes an age such as 4h, a date such as \"2026-12-22 15:30 +08:00\", or milliseconds "
             "since 1970. The offset is required if no node tells the cluster's time zone");
-    if ((arg(o, "protocol_log") || arg(o, "non_mail")) && !arg(o, "user"))
+    if ((ctl_arg(o, "protocol_log") || ctl_arg(o, "non_mail")) && !ctl_arg(o, "user"))
         return err_set(e, ERR_INVALID, "--protocol-log and --non-mail need --user");
     const json_t *ids = hand_in_is_job(o) ? NULL : json_object_get(o->args, "accept");
     for (size_t i = 0; i < json_array_size(ids); i++) {
@@ -484,15 +475,15 @@ static int options_take(struct work *w, struct err_detail *e)
             return err_set(e, ERR_INVALID, "--accept takes the ID that a report has printed: %d hexadecimal digits",
                            ID_DIGITS);
     }
-    if (is_stdin(oauth) && is_stdin(arg(o, "users")))
+    if (is_stdin(oauth) && is_stdin(ctl_arg(o, "users")))
         return err_set(e, ERR_INVALID, "--users and --oauth cannot both read standard input");
-    int rc = uidl_check(arg(o, "uidl"), e);
+    int rc = uidl_check(ctl_arg(o, "uidl"), e);
     if (rc == 0)
         rc = import_folders_check(o->args, e);
     if (rc == 0)
         rc = groupware_options_check(o, e);
     w->tokens.path = oauth;
-    w->tokens.is_public_only = flag(o, "public_only");
+    w->tokens.is_public_only = ctl_flag(o, "public_only");
     return rc == 0 && oauth ? import_tokens_read(oauth, &w->tokens.credentials, e) : rc;
 }
 
@@ -516,8 +507,8 @@ int import_run(const struct options *o, json_t **data_r, struct err_detail *deta
     int rc = options_take(&w, detail);
     if (rc == 0)
         rc = who_take(o, &w.accounts, detail);
-    if (rc == 0 && arg(o, "protocol_log"))
-        rc = log_open(&w, arg(o, "protocol_log"), detail);
+    if (rc == 0 && ctl_arg(o, "protocol_log"))
+        rc = log_open(&w, ctl_arg(o, "protocol_log"), detail);
     if (rc == 0) {
         w.of = mem_zalloc(w.accounts.n * sizeof *w.of);
         for (size_t i = 0; i < w.accounts.n; i++)
@@ -528,7 +519,8 @@ int import_run(const struct options *o, json_t **data_r, struct err_detail *deta
                                        .report = &w.report,
                                        .tokens = w.tokens.path ? &w.tokens : NULL,
                                        .new_since_ms = w.new_since_ms,
-                                       .non_mail = json_loads(arg(o, "non_mail") ? arg(o, "non_mail") : "{}", 0, NULL),
+                                       .non_mail =
+                                           json_loads(ctl_arg(o, "non_mail") ? ctl_arg(o, "non_mail") : "{}", 0, NULL),
                                        .list = {.notes = json_array(), .skipped = json_array()}};
         import_report_init(&w.report, o->json);
         signal(SIGPIPE, SIG_IGN);          /* OpenSSL writes to connections that the old server may have closed */

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json.h"
 #include "protocol/admin/verbs.h"
 
 #include <jansson.h>
@@ -34,6 +35,17 @@ struct options {
     const char *warning;           /* about a doubtful form that was used, or NULL */
     char hint[256];                /* after a typing error: what was probably meant; otherwise empty */
 };
+
+/* An argument of the command; NULL if it is not given. */
+static inline const char *ctl_arg(const struct options *o, const char *name)
+{
+    return json_get_string(o->args, name);
+}
+
+static inline bool ctl_flag(const struct options *o, const char *name)
+{
+    return json_get_bool(o->args, name);
+}
 
 /* 0, or ERR_INVALID with detail. o points into argv; options_close in either case. */
 int options_parse(int argc, char **argv, struct options *o, struct err_detail *detail);

@@ -11,11 +11,6 @@
 
 enum { WIDEST_CHARACTER = 4, VACATION_FILE_MAX = 128 * 1024 + 2 /* 64 KiB as UTF-16 */ };
 
-static const char *arg(const struct options *o, const char *name)
-{
-    return json_get_string(o->args, name);
-}
-
 static int script_file_read(const char *path, struct buf *text, struct err_detail *why)
 {
     int rc = raw_file_read(path, (size_t)WIDEST_CHARACTER * (SIEVE_SCRIPT_SIZE_MAX + 1), text, why);
@@ -61,10 +56,10 @@ enum ctl_exit ctl_sieve_check(const struct options *o)
     struct buf text = {0};
     struct sieve_script *script;
     struct err_detail e;
-    int rc = script_file_load(arg(o, "file"), &text, &script, &e);
+    int rc = script_file_load(ctl_arg(o, "file"), &text, &script, &e);
 
     if (rc == 0) {
-        json_t *data = json_pack("{s:s, s:I, s:[s]}", "file", arg(o, "file"), "size", (json_int_t)buf_len(&text),
+        json_t *data = json_pack("{s:s, s:I, s:[s]}", "file", ctl_arg(o, "file"), "size", (json_int_t)buf_len(&text),
                                  "notes", "The script is valid.");
         sieve_script_warn(script,
                           &(struct sieve_upload){.arg = json_object_get(data, "notes"),
@@ -99,7 +94,7 @@ int sieve_preview_check(struct options *o, struct err_detail *e)
 {
     struct buf text = {0};
     struct sieve_script *script = NULL;
-    int rc = o->preview ? script_file_load(arg(o, "file"), &text, &script, e) : 0;
+    int rc = o->preview ? script_file_load(ctl_arg(o, "file"), &text, &script, e) : 0;
 
     sieve_script_unref(&script);
     buf_close(&text);
@@ -111,7 +106,7 @@ enum ctl_exit ctl_sieve_put(const struct options *o)
     struct buf text = {0};
     struct sieve_script *script;
     struct err_detail e;
-    int rc = script_file_load(arg(o, "file"), &text, &script, &e);
+    int rc = script_file_load(ctl_arg(o, "file"), &text, &script, &e);
 
     sieve_script_unref(&script);
     enum ctl_exit code = rc == 0 ? script_upload(o, buf_slice(&text)) : ctl_file_fail(o, rc, e.text);
@@ -166,13 +161,13 @@ enum ctl_exit ctl_sieve_get(const struct options *o)
 
 int vacation_file_take(struct options *o, struct err_detail *e)
 {
-    const char *path = arg(o, "file");
+    const char *path = ctl_arg(o, "file");
     struct buf text = {0};
     struct err_detail why;
 
     if (!path)
         return 0;
-    if (arg(o, "text"))
+    if (ctl_arg(o, "text"))
         return err_set(e, ERR_INVALID, "specify --text or --file, not both");
     int rc = text_file_read(path, VACATION_FILE_MAX, &text, &why);
     if (rc == ERR_TOOBIG)

@@ -24,11 +24,6 @@ struct trial {
     struct err_detail include_error; /* why an included script was not loaded */
 };
 
-static const char *arg(const struct options *o, const char *name)
-{
-    return json_get_string(o->args, name);
-}
-
 /* ---- the message and its envelope ---- */
 
 static int message_read(const char *path, struct buf *text, struct err_detail *why)
@@ -72,7 +67,7 @@ static struct slice header_address(const struct trial *t, const char *const *nam
 
 static int address_take(struct trial *t, const char *name, struct slice *address_r, struct err_detail *e)
 {
-    const char *given = arg(t->o, name);
+    const char *given = ctl_arg(t->o, name);
     struct sieve_mailbox mailbox = {0};
     bool is_null = given && strcmp(name, "from") == 0 && (!given[0] || strcmp(given, "<>") == 0);
 
@@ -103,7 +98,7 @@ static int mailbox_exists(void *arg_, struct slice name, struct slice use)
 static int include(void *arg_, struct slice name, bool global, struct sieve_script **script_r)
 {
     struct trial *t = arg_;
-    const char *directory = arg(t->o, global ? "global" : "personal"), *script = arg(t->o, "script");
+    const char *directory = ctl_arg(t->o, global ? "global" : "personal"), *script = ctl_arg(t->o, "script");
     const char *slash = strrchr(script, '/');
     struct buf path = {0}, text = {0};
 
@@ -130,9 +125,9 @@ static int trial_prepare(struct trial *t, struct err_detail *e)
 
     if (json_integer_value(spam) > 100)
         return err_set(e, ERR_INVALID, "--spam must be from 0 to 100");
-    int rc = message_read(arg(t->o, "message"), &t->text, &why);
+    int rc = message_read(ctl_arg(t->o, "message"), &t->text, &why);
     if (rc != 0)
-        return err_set(e, rc, "%s: %s", arg(t->o, "message"), why.text);
+        return err_set(e, rc, "%s: %s", ctl_arg(t->o, "message"), why.text);
     mime_summary_build(buf_slice(&t->text), &t->summary);
     t->message = sieve_message_new(buf_slice(&t->text), buf_len(&t->text), buf_slice(&t->summary));
     t->env = (struct sieve_env){.from = header_address(t, senders, "sender@example.com"),
@@ -148,7 +143,7 @@ static int trial_prepare(struct trial *t, struct err_detail *e)
                                 .include = include};
     if (address_take(t, "from", &t->env.from, e) != 0 || address_take(t, "to", &t->env.to, e) != 0)
         return ERR_INVALID;
-    const char *delimiters = arg(t->o, "delimiter") ? arg(t->o, "delimiter") : "+";
+    const char *delimiters = ctl_arg(t->o, "delimiter") ? ctl_arg(t->o, "delimiter") : "+";
     t->env.delimiters = slice_str(strcmp(delimiters, "none") == 0 ? "" : delimiters);
     uint8_t *base = arena_alloc(&t->arena, SUBADDRESS_MAX);
     for (struct slice user = t->env.to; user.n > 0; user = subaddress_strip(t->env.delimiters, user, base))
@@ -222,7 +217,7 @@ static enum ctl_exit trial_run(struct trial *t, struct sieve_script *script)
     struct slice text = buf_slice(&t->text);
     struct sieve_view *view = sieve_view_new(t->message, sieve_reader_of(&text));
     struct sieve_run *run = sieve_run_new(
-        &(struct sieve_stage){.script = script, .name = slice_str(arg(t->o, "script"))}, 1, view, &t->env);
+        &(struct sieve_stage){.script = script, .name = slice_str(ctl_arg(t->o, "script"))}, 1, view, &t->env);
 
     while (sieve_run_continue(run, SIEVE_STEPS_MAX) != SIEVE_RUN_DONE)
         continue;
@@ -241,9 +236,9 @@ enum ctl_exit ctl_sieve_test(const struct options *o)
     struct buf source = {0};
     struct err_detail e;
 
-    if (strcmp(arg(o, "script"), "-") == 0 && strcmp(arg(o, "message"), "-") == 0)
+    if (strcmp(ctl_arg(o, "script"), "-") == 0 && strcmp(ctl_arg(o, "message"), "-") == 0)
         return ctl_fail(o, ERR_INVALID, "the script and the message cannot both come from standard input", NULL);
-    int rc = script_file_load(arg(o, "script"), &source, &script, &e);
+    int rc = script_file_load(ctl_arg(o, "script"), &source, &script, &e);
     if (rc == 0)
         rc = trial_prepare(&t, &e);
     enum ctl_exit code = rc == 0 ? trial_run(&t, script) : ctl_file_fail(o, rc, e.text);
