@@ -9,17 +9,11 @@
 #include <string.h>
 #include <strings.h>
 
-static void secret_wipe(const char *text)
-{
-    if (text)
-        mem_wipe((void *)(uintptr_t)text, strlen(text));
-}
-
 void accounts_close(struct accounts *a)
 {
     for (size_t i = 0; i < a->n; i++) {
-        secret_wipe(a->at[i].password);
-        secret_wipe(a->at[i].hash);
+        csv_value_wipe(a->at[i].password);
+        csv_value_wipe(a->at[i].hash);
     }
     arena_close(&a->arena);
     mem_free(a->at);
@@ -174,7 +168,7 @@ int accounts_parse(struct accounts *a, struct slice text, const struct moving *o
         if (encoded && encoded_n++ == 0)
             encoded_line = table.rows[i].line;
         rc = row_add(a, &table.rows[i], encoded ? encoded : hash, otherwise, e);
-        secret_wipe(encoded);
+        csv_value_wipe(encoded);
     }
     if (rc == 0)
         user_values_share(a);

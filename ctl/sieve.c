@@ -1,11 +1,11 @@
 #include "ctl/sieve.h"
 
-#include "base/base64.h"
-#include "base/json.h"
+#include "base/json_string.h"
 #include "base/utf8.h"
 #include "ctl/run.h"
 #include "ctl/script_transfer.h"
 #include "ctl/text_file.h"
+#include "protocol/admin/text.h"
 
 #include <unistd.h>
 
@@ -116,17 +116,11 @@ enum ctl_exit ctl_sieve_put(const struct options *o)
 
 static void script_json_print(const struct options *o, json_t *data, struct slice text)
 {
-    struct buf encoded = {0};
     bool is_utf8 = utf8_valid(text);
 
-    if (!is_utf8) {
-        base64_encode(text, &encoded);
-        text = buf_slice(&encoded);
-    }
     json_object_del(data, "base64");
-    json_object_set_new(data, is_utf8 ? "text" : "base64", json_stringn(text.n ? (const char *)text.p : "", text.n));
+    json_object_set_new(data, is_utf8 ? "text" : "base64", is_utf8 ? json_of_slice(text) : admin_base64(text));
     ctl_data_print(o, data);
-    buf_close(&encoded);
 }
 
 static enum ctl_exit script_print(const struct options *o, json_t *data, struct slice text)

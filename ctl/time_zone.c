@@ -165,15 +165,6 @@ static json_t *zone_name(const char *given)
     return json_string(name[0] ? name : "UTC");
 }
 
-/* Such a command has its dates read by the node. */
-static bool takes_zone(const struct admin_verb *v)
-{
-    for (const struct admin_arg *a = v->args; a < v->args + ADMIN_ARGS_MAX && a->name; a++)
-        if (strcmp(a->name, "time_zone") == 0)
-            return true;
-    return false;
-}
-
 int time_zone_begin(struct options *o, struct err_detail *e)
 {
     unasked = o->time_zone ? NULL : o;
@@ -184,7 +175,7 @@ int time_zone_begin(struct options *o, struct err_detail *e)
             "--time-zone: unknown zone %s: expected a name such as Asia/Singapore, an offset such as +08:00, "
             "UTC or local",
             o->time_zone);
-    const bool is_by_node = takes_zone(o->verb);
+    const bool is_by_node = admin_verb_arg(o->verb, "time_zone");
     if (is_by_node && o->time_zone)
         json_object_set_new(o->args, "time_zone", zone_name(o->time_zone));
     for (const struct admin_arg *a = o->verb->args; a < o->verb->args + ADMIN_ARGS_MAX && a->name; a++)

@@ -5,8 +5,6 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-enum { COMPRESSION_MAGIC_MAX = 16 }; /* bytes that compression_detect needs */
-
 enum compression {
     COMPRESSION_NONE,
     COMPRESSION_GZIP,

@@ -153,7 +153,7 @@ static void notes_write(struct reading *r)
 
 /* ---- values ---- */
 
-static void value_wipe(const char *value)
+void csv_value_wipe(const char *value)
 {
     if (value)
         mem_wipe((void *)(uintptr_t)value, strlen(value));
@@ -161,8 +161,8 @@ static void value_wipe(const char *value)
 
 static void row_wipe(const struct csv_row *row)
 {
-    value_wipe(row->value[CSV_PASSWORD]);
-    value_wipe(row->value[CSV_HASH]);
+    csv_value_wipe(row->value[CSV_PASSWORD]);
+    csv_value_wipe(row->value[CSV_HASH]);
 }
 
 static const char *value_copy(struct reading *r, struct slice text, bool in_quotes)
@@ -275,7 +275,7 @@ static int value_merge(struct reading *r, size_t column, const char *value, stru
         return 0;
     }
     bool differ = earlier && (c->key == CSV_USER ? strcasecmp : strcmp)(earlier, value) != 0;
-    value_wipe(earlier);
+    csv_value_wipe(earlier);
     row->value[c->key] = value;
     if (differ)
         return err_set(r->error, ERR_INVALID,
@@ -344,7 +344,7 @@ static int password_to_hash(struct reading *r, const char *function, struct csv_
         size_t size = strlen(schemes[i][1]) + strlen(digest) + 1;
         char *hash = arena_alloc(&r->table->arena, size);
         snprintf(hash, size, "%s%s", schemes[i][1], digest);
-        value_wipe(digest);
+        csv_value_wipe(digest);
         row->value[CSV_PASSWORD] = NULL;
         row->value[CSV_HASH] = hash;
         return utf8_valid(slice_str(hash))

@@ -39,5 +39,7 @@ int csv_table_read(struct csv_table *t, struct slice text, enum csv_use use, str
 /* For a row that is invalid, as e says. Returns ERR_INVALID, or 0 if the table skips such rows. */
 int csv_table_refuse(struct csv_table *t, const struct err_detail *e);
 void csv_table_close(struct csv_table *t); /* wipes passwords */
+/* Overwrites a password of a row, or a copy of one. NULL is fine. */
+void csv_value_wipe(const char *value);
 
 #endif
