@@ -1,5 +1,7 @@
 // Content lines of vCard and iCalendar (RFC 6350 section 3). Lines that are not edited keep their bytes, which ical.js does not promise.
 
+import { fold } from "../calendar/model/icalendar.js";
+
 /**
  * @typedef {object} Line
  * @property {string} name in upper case. Empty if the line is malformed
@@ -10,7 +12,6 @@
  */
 
 const HEAD = /^([\w-]+\.)?([\w-]+)((?:;(?:"[^"]*"|[^";:])*)*):/;
-const LINE_BYTES = 75;
 
 /**
  * @param {string} text
@@ -29,21 +30,9 @@ export function unfolded({ group = "", name, params = [], value }) {
   return `${[group + name, ...params].join(";")}:${value}`;
 }
 
-/** @param {string} text */
-function fold(text) {
-  let used = 0;
-  return text.replace(/./gsu, character => {
-    const size = character.length > 1 ? 4 : character > "\u07ff" ? 3 : character > "\x7f" ? 2 : 1;
-    if ((used += size) <= LINE_BYTES)
-      return character;
-    used = 1 + size;
-    return `\r\n ${character}`;
-  });
-}
-
 /** @param {Line[]} lines */
 export function formatLines(lines) {
-  return lines.map(line => `${line.raw ?? fold(unfolded(line))}\r\n`).join("");
+  return lines.map(line => line.raw === undefined ? fold(unfolded(line)) : `${line.raw}\r\n`).join("");
 }
 
 /** @param {string} text */
