@@ -97,20 +97,31 @@ export function mailboxByRole(accountId, role) {
 }
 
 /**
+ * Makes the change if a mailbox is missing. A refusal does not count if another client has made the mailbox meanwhile.
+ * @param {string} accountId
+ * @param {() => string | undefined} find
+ * @param {Pick<Jmap.Args<"Mailbox/set">, "create" | "update">} change
+ * @returns {Promise<string>} the id that `find` gives
+ */
+export async function findOrSet(accountId, find, change) {
+  if (!find()) {
+    const result = await call("Mailbox/set", { accountId, ...change }, { idempotent: true });
+    await loadMailboxes(accountId);
+    if (!find())
+      checkSet(result);
+  }
+  return find() ?? "";
+}
+
+/**
  * @param {string} accountId
  * @param {keyof typeof ROLES} role
  * @returns {Promise<string>} the id of the mailbox with the role, which is created if there is none
  */
-export async function ensureMailbox(accountId, role) {
-  if (!mailboxByRole(accountId, role)) {
-    const namesake = mailboxes(accountId).find(item => !item.parentId && !item.role && item.name === ROLES[role]);
-    const change = namesake ? { update: { [namesake.id]: { role } } } : { create: { new: { name: ROLES[role], role, isSubscribed: true } } };
-    const result = await call("Mailbox/set", { accountId, ...change }, { idempotent: true });
-    await loadMailboxes(accountId);
-    if (!mailboxByRole(accountId, role))
-      checkSet(result);
-  }
-  return mailboxByRole(accountId, role)?.id ?? "";
+export function ensureMailbox(accountId, role) {
+  const namesake = mailboxes(accountId).find(item => !item.parentId && !item.role && item.name === ROLES[role]);
+  const change = namesake ? { update: { [namesake.id]: { role } } } : { create: { new: { name: ROLES[role], role, isSubscribed: true } } };
+  return findOrSet(accountId, () => mailboxByRole(accountId, role)?.id, change);
 }
 
 /** @param {string} accountId */
@@ -140,14 +151,8 @@ export function isMoveTarget(accountId, item) {
  * @param {string} accountId
  * @returns {Promise<string>} its id
  */
-export async function ensureSnoozedMailbox(accountId) {
-  if (!snoozedMailboxId(accountId)) {
-    const result = await call("Mailbox/set", { accountId, create: { new: { name: SNOOZED, isSubscribed: true } } }, { idempotent: true });
-    await loadMailboxes(accountId);
-    if (!snoozedMailboxId(accountId))
-      checkSet(result);
-  }
-  return snoozedMailboxId(accountId) ?? "";
+export function ensureSnoozedMailbox(accountId) {
+  return findOrSet(accountId, () => snoozedMailboxId(accountId), { create: { new: { name: SNOOZED, isSubscribed: true } } });
 }
 
 /**

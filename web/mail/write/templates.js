@@ -6,7 +6,7 @@ import { h } from "../../lib/dom.js";
 import { t } from "../../lib/i18n.js";
 import { movePatch, updateEmails } from "../cache.js";
 import { call, checkSet, jmapSession, ownAccount, request, resultOf } from "../jmap.js";
-import { TEMPLATES, ensureMailbox, loadMailboxes, mailboxes } from "../mailboxes.js";
+import { TEMPLATES, ensureMailbox, findOrSet, mailboxes } from "../mailboxes.js";
 import { sanitizeFragment } from "../read/sanitize.js";
 import { notify } from "../toasts.js";
 import { bodyElement, elementToText, textToElement } from "./convert.js";
@@ -28,14 +28,8 @@ function folderOf(accountId) {
 }
 
 /** @returns {Promise<string>} the user's own folder, which is created if there is none */
-async function ensureFolder() {
-  if (!folderOf(ownAccount())) {
-    const result = await call("Mailbox/set", { create: { new: { name: TEMPLATES, isSubscribed: true } } }, { idempotent: true });
-    await loadMailboxes(ownAccount());
-    if (!folderOf(ownAccount()))
-      checkSet(result);
-  }
-  return folderOf(ownAccount()) ?? "";
+function ensureFolder() {
+  return findOrSet(ownAccount(), () => folderOf(ownAccount()), { create: { new: { name: TEMPLATES, isSubscribed: true } } });
 }
 
 /**
