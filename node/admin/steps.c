@@ -223,22 +223,59 @@ json_t *admin_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call
     return admin_own(c, s.found);
 }
 
-static void read_work(void *arg)
+struct pieces {
+    struct compute_job job;
+    struct admin_call *call;
+    admin_piece *piece;
+    void *arg;
+    int status;
+};
+
+static void piece_run(struct compute_job *job)
+{
+    struct pieces *p = container_of(job, struct pieces, job);
+    struct store_view *v = nullptr;
+    p->status = store_view_open(p->call->host->services->store, &v);
+    job->more = p->status == 0 && p->piece(p->arg, v);
+    store_view_close(&v);
+}
+
+static void pieces_done(struct task *t)
+{
+    admin_wake(container_of(t, struct pieces, job.task)->call);
+}
+
+int admin_try_pieces(struct admin_call *c, struct compute *pool, uint64_t account, admin_piece *piece, void *arg)
+{
+    struct pieces p = {.call = c, .piece = piece, .arg = arg};
+    if (stop_check(c, nullptr))
+        return ERR_CANCELED;
+    p.job = (struct compute_job){
+        .task.run = pieces_done, .home = &c->host->loop->queue, .work = piece_run, .account = account};
+    compute_submit(pool, &p.job);
+    admin_wait(c);
+    return p.status;
+}
+
+bool admin_pieces(struct admin_call *c, struct compute *pool, uint64_t account, admin_piece *piece, void *arg)
+{
+    int rc = admin_try_pieces(c, pool, account, piece, arg);
+    if (rc)
+        admin_fail(c, rc, nullptr, "cannot read the metadata store: %s", err_text(rc));
+    return rc == 0;
+}
+
+static bool read_piece(void *arg, struct store_view *v)
 {
     struct scan *s = arg;
-    struct store_view *v;
-    if (store_view_open(s->call->host->services->store, &v) != 0)
-        return;
     s->found = s->read(s->call, v);
-    store_view_close(&v);
+    return false;
 }
 
 json_t *admin_read(struct admin_call *c, struct compute *pool, admin_reader *read)
 {
     struct scan s = {.call = c, .read = read};
-    if (stop_check(c, NULL))
-        return NULL;
-    (void)frame_work(step_frame(c), pool, 1, read_work, &s);
+    (void)admin_try_pieces(c, pool, 0, read_piece, &s);
     return admin_own(c, s.found);
 }
 

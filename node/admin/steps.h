@@ -55,6 +55,11 @@ json_t *admin_scan(struct admin_call *c, json_t *(*scan)(const struct admin_call
  * The result is also NULL if the store cannot be read. */
 typedef json_t *admin_reader(const struct admin_call *c, struct store_view *v);
 json_t *admin_read(struct admin_call *c, struct compute *pool, admin_reader *read);
+/* For a long read: runs `piece` on the pool, each time with a new view, for as long as it returns true. Other work gets its turn
+ * between the pieces. account: as in struct compute_job. */
+typedef bool admin_piece(void *arg, struct store_view *v);
+bool admin_pieces(struct admin_call *c, struct compute *pool, uint64_t account, admin_piece *piece, void *arg);
+int admin_try_pieces(struct admin_call *c, struct compute *pool, uint64_t account, admin_piece *piece, void *arg);
 
 /* ---- for making further steps ---- */
 

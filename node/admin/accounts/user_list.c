@@ -4,6 +4,7 @@
 #include "node/admin/accounts/user_ranking.h"
 #include "node/admin/accounts/user_row.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/steps.h"
 #include "node/identity/auth/second_factor.h"
 #include "node/core/runtime/address.h"
 #include "protocol/admin/display_name.h"
@@ -29,7 +30,6 @@ enum {
 enum name_pass { NAMES_LOOKED_UP, NAMES_BEING_READ, NAMES_READ };
 
 struct scan {
-    struct compute_job job;
     struct admin_call *call;
     const char *domains[PRINCIPAL_DOMAINS_MAX]; /* in order; "" is all */
     unsigned domain_n;
@@ -47,7 +47,7 @@ struct scan {
     struct store_user_cursor *users; /* during a piece */
     unsigned cost;                   /* of the piece so far */
     char after[ADMIN_ADDRESS_MAX];
-    int status;
+    bool more; /* there is another piece */
 
     struct rows page;
     bool full, continues; /* the page takes no more rows; there is a further one */
@@ -128,7 +128,7 @@ static void names_read(struct scan *s)
     store_user_attribute_each(s->view, SLICE_LITERAL(DISPLAY_NAME_ATTRIBUTE), s->names_after, name_read, s);
     if (s->cost < PIECE_COST)
         s->names = NAMES_READ;
-    s->job.more = true;
+    s->more = true;
 }
 
 static bool user_matches(struct scan *s, struct slice address, uint64_t account)
@@ -174,8 +174,8 @@ static void ranked_rows(struct scan *s)
 static void batch_read(struct scan *s)
 {
     s->batch_due = user_ranking_read(s->ranking, s->users, PIECE_COST / RANK_COST);
-    s->job.more = s->batch_due || !s->scanned;
-    if (!s->job.more)
+    s->more = s->batch_due || !s->scanned;
+    if (!s->more)
         ranked_rows(s);
 }
 
@@ -203,31 +203,29 @@ static bool user_visit(void *arg, struct slice address, uint64_t account)
 
     if (user_matches(s, address, account) && totp_matches(s, address, account))
         (s->ranking ? candidate_add : row_add)(s, account);
-    s->job.more = s->batch_due || (!s->continues && ++s->cost >= PIECE_COST);
-    if (s->job.more)
+    s->more = s->batch_due || (!s->continues && ++s->cost >= PIECE_COST);
+    if (s->more)
         snprintf(s->after, sizeof s->after, "%.*s", (int)address.n, (const char *)address.p);
-    return !s->job.more && !s->continues;
+    return !s->more && !s->continues;
 }
 
 static void users_read(struct scan *s)
 {
-    for (unsigned i = 0; i < s->domain_n && !s->job.more && !s->continues; i++)
+    for (unsigned i = 0; i < s->domain_n && !s->more && !s->continues; i++)
         store_user_address_each(s->view, slice_str(s->domains[i]), slice_str(s->after), user_visit, s);
-    if (s->job.more && buf_len(&s->needle) > 0 && s->names == NAMES_LOOKED_UP)
+    if (s->more && buf_len(&s->needle) > 0 && s->names == NAMES_LOOKED_UP)
         s->names = NAMES_BEING_READ;
-    if (!s->job.more && s->ranking)
-        s->job.more = s->batch_due = s->scanned = true;
+    if (!s->more && s->ranking)
+        s->more = s->batch_due = s->scanned = true;
 }
 
-static void scan_work(struct compute_job *job)
+static bool scan_piece(void *arg, struct store_view *v)
 {
-    struct scan *s = container_of(job, struct scan, job);
+    struct scan *s = arg;
 
-    job->more = false;
+    s->more = false;
     s->cost = 0;
-    s->status = store_view_open(s->call->host->services->store, &s->view);
-    if (s->status)
-        return;
+    s->view = v;
     s->users = store_user_cursor_new(s->view);
     if (s->batch_due)
         batch_read(s);
@@ -236,7 +234,7 @@ static void scan_work(struct compute_job *job)
     else
         users_read(s);
     store_user_cursor_free(&s->users);
-    store_view_close(&s->view);
+    return s->more;
 }
 
 static json_t *answer_of(const struct scan *s)
@@ -255,23 +253,6 @@ static json_t *answer_of(const struct scan *s)
                               json_sprintf("Showing the first %zu of %llu users.", n, (unsigned long long)total));
     json_object_update_new(data, json_pack("{s:o, s:o}", "total", number(total), "notes", notes));
     return data;
-}
-
-static void scan_done(struct task *t)
-{
-    struct scan *s = container_of(t, struct scan, job.task);
-
-    if (s->status)
-        admin_fail(s->call, s->status, NULL, "cannot read the metadata store: %s", err_text(s->status));
-    else
-        admin_ok(s->call, answer_of(s));
-    json_decref(s->page.rows);
-    buf_close(&s->needle);
-    buf_close(&s->ascii_needle);
-    buf_close(&s->folded);
-    buf_close(&s->named);
-    user_ranking_free(&s->ranking);
-    mem_free(s);
 }
 
 /* ---- the command ---- */
@@ -327,31 +308,32 @@ static void needles_make(struct scan *s, struct slice search)
         fold(ascii, &s->ascii_needle);
 }
 
-static void scan_start(struct admin_call *c)
+ADMIN_COROUTINE(user_list)
 {
-    struct user_filter filter;
-    if (!arguments_check(c, &filter))
+    struct scan s = {.call = c, .totp = arg(c, "totp")};
+    if (!arguments_check(c, &s.filter))
         return;
-    struct scan *s = mem_zalloc(sizeof *s);
-    s->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
-    s->call = c;
-    s->page.rows = json_array();
-    s->totp = arg(c, "totp");
-    s->filter = filter;
-    s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIMIT_MAX;
+    s.page.rows = admin_own(c, json_array());
+    s.limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : LIMIT_MAX;
     if (arg(c, "sort")[0])
-        s->ranking = user_ranking_new(arg(c, "sort"), admin_arg_bool(&c->request, "reverse"), s->limit, &s->filter);
+        s.ranking = user_ranking_new(arg(c, "sort"), admin_arg_bool(&c->request, "reverse"), s.limit, &s.filter);
     else
-        snprintf(s->after, sizeof s->after, "%s", arg(c, "after"));
-    needles_make(s, slice_trim(slice_str(arg(c, "search"))));
-    domains_choose(s);
-    compute_submit(c->host->services->compute, &s->job);
+        snprintf(s.after, sizeof s.after, "%s", arg(c, "after"));
+    needles_make(&s, slice_trim(slice_str(arg(c, "search"))));
+    domains_choose(&s);
+    if (admin_pieces(c, c->host->services->compute, 0, scan_piece, &s))
+        admin_ok(c, answer_of(&s));
+    buf_close(&s.needle);
+    buf_close(&s.ascii_needle);
+    buf_close(&s.folded);
+    buf_close(&s.named);
+    user_ranking_free(&s.ranking);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(user_list, 410, scan_start,
+ADMIN_OPERATION(user_list, 410, user_list,
     .name = "user list",
     .barrier = BARRIER_REQUIRED,
     .looks = true,

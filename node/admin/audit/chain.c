@@ -1,7 +1,7 @@
 /* mailctl audit dump and audit verify: the replicated audit log as a hash chain. Main loop; verification runs on the compute pool. */
-#include "node/admin/admin.h"
 #include "node/admin/audit/records.h"
 #include "node/admin/common/moment.h"
+#include "node/admin/steps.h"
 #include "store/audit.h"
 
 enum {
@@ -87,40 +87,15 @@ static void audit_dump(struct admin_call *c)
 /* ---- audit verify ---- */
 
 struct verification {
-    struct compute_job job;
-    struct admin_call *call;
     struct audit_check check;
     int status;
 };
 
-static void verify_step(struct compute_job *job)
+static bool verify_step(void *arg, struct store_view *v)
 {
-    struct verification *x = container_of(job, struct verification, job);
-    struct store_view *v;
-    job->more = false;
-    x->status = store_view_open(x->call->host->services->store, &v);
-    if (x->status)
-        return;
+    struct verification *x = arg;
     x->status = store_audit_check(v, &x->check, VERIFY_STEP);
-    job->more = x->status == ERR_BUSY;
-    store_view_close(&v);
-}
-
-static void verify_done(struct task *t)
-{
-    struct verification *x = container_of(t, struct verification, job.task);
-    const struct audit_check *k = &x->check;
-    if (x->status == ERR_CORRUPT)
-        admin_fail(x->call, x->status, "run this on the other nodes, and compare them with: mailctl verify",
-                   "the audit log on this node is corrupt: record %llu is missing or was altered",
-                   (unsigned long long)k->next);
-    else if (x->status)
-        admin_fail(x->call, x->status, NULL, "cannot read the metadata store: %s", err_text(x->status));
-    else
-        admin_ok(x->call,
-                 json_pack("{s:I, s:I, s:I, s:o}", "records", (json_int_t)(k->next - k->first), "first",
-                           (json_int_t)k->first, "last", (json_int_t)(k->next - 1), "hash", hash_json(&k->hash)));
-    mem_free(x);
+    return x->status == ERR_BUSY;
 }
 
 /* Compares a record with a hash that was noted earlier. False: the call has failed. */
@@ -147,16 +122,22 @@ static bool anchor_check(struct admin_call *c, struct store_view *v)
     return false;
 }
 
-static void audit_verify(struct admin_call *c)
+ADMIN_COROUTINE(audit_verify)
 {
+    struct verification x = {};
+    const struct audit_check *k = &x.check;
     struct store_view *v = admin_view(c);
-    if (!v || !anchor_check(c, v))
+    if (!v || !anchor_check(c, v) || !admin_pieces(c, c->host->services->compute, VERIFICATIONS, verify_step, &x))
         return;
-    struct verification *x = mem_zalloc(sizeof *x);
-    x->call = c;
-    x->job = (struct compute_job){
-        .task.run = verify_done, .home = &c->host->loop->queue, .work = verify_step, .account = VERIFICATIONS};
-    compute_submit(c->host->services->compute, &x->job);
+    if (x.status == ERR_CORRUPT)
+        admin_fail(c, x.status, "run this on the other nodes, and compare them with: mailctl verify",
+                   "the audit log on this node is corrupt: record %llu is missing or was altered",
+                   (unsigned long long)k->next);
+    else if (x.status)
+        admin_fail(c, x.status, NULL, "cannot read the metadata store: %s", err_text(x.status));
+    else
+        admin_ok(c, json_pack("{s:I, s:I, s:I, s:o}", "records", (json_int_t)(k->next - k->first), "first",
+                              (json_int_t)k->first, "last", (json_int_t)(k->next - 1), "hash", hash_json(&k->hash)));
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

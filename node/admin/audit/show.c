@@ -4,6 +4,7 @@
 #include "node/admin/audit/records.h"
 #include "node/admin/audit/steps.h"
 #include "node/admin/common/moment.h"
+#include "node/admin/steps.h"
 #include "node/core/trace/audit_event.h"
 #include "protocol/admin/former_names.h"
 
@@ -11,11 +12,9 @@ enum { WAIT_MS = 20000, QUERIES = 0x6175 /* one thread for all */ };
 
 struct audit_flow {
     struct question question;
-    struct compute_job job;
-    struct admin_call *call;
     struct trail *trail;
     struct audit_query query;
-    json_t *answer; /* NULL: the store cannot be read */
+    json_t *answer;
 };
 
 static bool has_words(const char *name, struct slice words)
@@ -90,61 +89,28 @@ static json_t *answer_of(struct audit_flow *f, struct store_view *v)
     return json_pack("{s:o, s:o, s:o}", "silent", silent, "commands", rows, "notes", notes);
 }
 
-static void step_run(struct compute_job *job)
+static bool step_run(void *arg, struct store_view *v)
 {
-    struct audit_flow *f = container_of(job, struct audit_flow, job);
-    struct store_view *v;
-    job->more = false;
-    if (store_view_open(f->call->host->services->store, &v))
-        return;
+    struct audit_flow *f = arg;
     if (f->query.below == 0)
         notes_take(f, v);
-    job->more = audit_query_step(&f->query, v);
-    if (!job->more)
-        f->answer = answer_of(f, v);
-    store_view_close(&v);
+    if (audit_query_step(&f->query, v))
+        return true;
+    f->answer = answer_of(f, v);
+    return false;
 }
 
-static void steps_done(struct task *t)
-{
-    struct audit_flow *f = container_of(t, struct audit_flow, job.task);
-    if (f->answer)
-        admin_ok(f->call, f->answer);
-    else
-        admin_fail(f->call, ERR_BUSY, NULL, "cannot read the metadata store");
-    question_close(&f->question);
-    trail_free(&f->trail);
-    audit_query_close(&f->query);
-    mem_free(f);
-}
-
-static void nodes_answered(struct task *t)
-{
-    struct audit_flow *f = container_of(t, struct audit_flow, question.task);
-    struct compute *pool = f->call->host->services->compute;
-    f->job = (struct compute_job){
-        .task.run = steps_done, .home = &f->call->host->loop->queue, .work = step_run, .account = QUERIES};
-    if (pool)
-        compute_submit(pool, &f->job);
-    else /* the node is stopping */
-        steps_done(&f->job.task);
-}
-
-static void nodes_ask(struct audit_flow *f)
+static int nodes_ask(struct admin_call *c, struct audit_flow *f)
 {
     struct search_query q;
-    f->question = (struct question){.task.run = nodes_answered,
-                                    .home = &f->call->host->loop->queue,
-                                    .kind = QUESTION_TRACE,
-                                    .wait_ms = WAIT_MS,
-                                    .about_users = true};
+    f->question = (struct question){.kind = QUESTION_TRACE, .wait_ms = WAIT_MS, .about_users = true};
     ENSURE(trail_next(f->trail, &q));
     search_query_write(&q, &f->question.ask);
     search_query_close(&q);
-    questions_ask(f->call->host->questions, &f->question);
+    return admin_ask(c, &f->question);
 }
 
-static void audit_show(struct admin_call *c)
+ADMIN_COROUTINE(audit_show)
 {
     const char *words[SEARCH_TERMS_MAX + 1];
     size_t n = admin_arg_list(&c->request, "what", words, SEARCH_TERMS_MAX + 1);
@@ -157,17 +123,21 @@ static void audit_show(struct admin_call *c)
     struct store_view *v = admin_times(c, &config.since_ms, &config.until_ms) ? admin_view(c) : NULL;
     if (!v)
         return;
-    struct audit_flow *f = mem_zalloc(sizeof *f);
-    f->call = c;
-    f->trail = trail_new(&config);
-    f->query =
+    struct audit_flow f = {.trail = trail_new(&config)};
+    f.query =
         (struct audit_query){.principal = &c->principal, .since_ms = config.since_ms, .until_ms = config.until_ms};
-    f->query.who = slice_str(admin_arg_string(&c->request, "who"));
+    f.query.who = slice_str(admin_arg_string(&c->request, "who"));
     for (size_t i = 0; i < n; i++)
-        term_add(f, slice_str(words[i]));
+        term_add(&f, slice_str(words[i]));
     if (confined)
-        access_trace_term(v, &c->principal, trail_word(f->trail));
-    nodes_ask(f);
+        access_trace_term(v, &c->principal, trail_word(f.trail));
+    if (nodes_ask(c, &f) || admin_try_pieces(c, c->host->services->compute, QUERIES, step_run, &f))
+        admin_fail(c, ERR_BUSY, NULL, "cannot read the metadata store");
+    else
+        admin_ok(c, f.answer);
+    question_close(&f.question);
+    trail_free(&f.trail);
+    audit_query_close(&f.query);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -1,6 +1,6 @@
 /* The answer of mailctl trace: a row for each thing that happened. Any thread. */
-#ifndef NODE_ADMIN_STEPS_H
-#define NODE_ADMIN_STEPS_H
+#ifndef NODE_ADMIN_AUDIT_STEPS_H
+#define NODE_ADMIN_AUDIT_STEPS_H
 
 #include "node/admin/admin.h"
 #include "node/core/trace/trail.h"

@@ -3,6 +3,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/domains/hosted.h"
+#include "node/admin/steps.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
 
@@ -15,7 +16,6 @@ enum {
 };
 
 struct report {
-    struct compute_job job;
     struct admin_call *call;
     bool one;      /* only the domain that was named */
     bool detailed; /* domain show */
@@ -27,7 +27,6 @@ struct report {
     uint64_t addresses;
     bool page_full;
     json_t *rows;
-    int status;
 };
 
 static const char *const state_names[] = {[DOMAIN_ACTIVE] = "active",
@@ -74,8 +73,10 @@ static bool domain_begin(void *arg, const struct store_domain *d)
 }
 
 /* True: there is another step. */
-static bool report_step(struct report *r)
+static bool report_step(void *arg, struct store_view *v)
 {
+    struct report *r = arg;
+    r->view = v;
     if (!r->reading) {
         char after[sizeof r->domain];
         memcpy(after, r->domain, sizeof after);
@@ -92,29 +93,7 @@ static bool report_step(struct report *r)
     return !r->one && !r->page_full;
 }
 
-static void report_work(struct compute_job *job)
-{
-    struct report *r = container_of(job, struct report, job);
-    r->status = store_view_open(r->call->host->services->store, &r->view);
-    job->more = r->status == 0 && report_step(r);
-    if (r->status == 0)
-        store_view_close(&r->view);
-}
-
-static void report_done(struct task *t)
-{
-    struct report *r = container_of(t, struct report, job.task);
-    if (r->status)
-        admin_fail(r->call, r->status, NULL, "cannot read the metadata store: %s", err_text(r->status));
-    else if (r->detailed)
-        admin_ok(r->call, json_incref(json_array_get(r->rows, 0)));
-    else
-        admin_ok(r->call, json_pack("{s:O, s:s*}", "domains", r->rows, "after", r->page_full ? r->domain : NULL));
-    json_decref(r->rows);
-    mem_free(r);
-}
-
-static void report_start(struct admin_call *c, bool detailed)
+static void report_run(struct admin_call *c, bool detailed)
 {
     struct admin_scope scope;
     bool one = admin_arg_given(&c->request, "name");
@@ -123,26 +102,26 @@ static void report_start(struct admin_call *c, bool detailed)
     struct store_view *v = admin_list_view(c);
     if (!v)
         return;
-    struct report *r = mem_zalloc(sizeof *r);
+    struct report r = {.call = c, .one = one, .reading = one, .detailed = detailed, .rows = admin_own(c, json_array())};
     struct slice first = one ? store_domain_primary(v, scope.owner.name) : slice_str(arg(c, "after"));
-    snprintf(r->domain, sizeof r->domain, "%.*s", (int)first.n, (const char *)first.p);
-    r->job = (struct compute_job){.task.run = report_done, .home = &c->host->loop->queue, .work = report_work};
-    r->call = c;
-    r->one = r->reading = one;
-    r->detailed = detailed;
-    r->time_ms = replication_time_ms(c->host->services->replication);
-    r->rows = json_array();
-    compute_submit(c->host->services->compute, &r->job);
+    snprintf(r.domain, sizeof r.domain, "%.*s", (int)first.n, (const char *)first.p);
+    r.time_ms = replication_time_ms(c->host->services->replication);
+    if (!admin_pieces(c, c->host->services->compute, 0, report_step, &r))
+        return;
+    if (detailed)
+        admin_ok(c, json_incref(json_array_get(r.rows, 0)));
+    else
+        admin_ok(c, json_pack("{s:O, s:s*}", "domains", r.rows, "after", r.page_full ? r.domain : NULL));
 }
 
-static void domain_show(struct admin_call *c)
+ADMIN_COROUTINE(domain_show)
 {
-    report_start(c, true);
+    report_run(c, true);
 }
 
-static void domain_usage(struct admin_call *c)
+ADMIN_COROUTINE(domain_usage)
 {
-    report_start(c, false);
+    report_run(c, false);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

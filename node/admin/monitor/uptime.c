@@ -13,7 +13,6 @@
 enum { ASK_MS = 3000, ROUND_MAX_S = 35 };
 
 struct report_job {
-    struct compute_job job;
     struct admin_call *call;
     struct uptime_query query;
     const char *zone;
@@ -121,13 +120,10 @@ static json_t *drills_report(struct store_view *v, const struct uptime_query *q)
     return drills;
 }
 
-static void report_work(struct compute_job *job)
+static bool report_work(void *arg, struct store_view *v)
 {
-    struct report_job *j = container_of(job, struct report_job, job);
+    struct report_job *j = arg;
     struct buf series = {0};
-    struct store_view *v;
-    if (store_view_open(j->call->host->services->store, &v))
-        return;
     uptime_store_read(v, &j->query, &series);
     for (unsigned i = 0; i < j->pending.answer_n; i++)
         uptime_series_merge(&series, buf_slice(&j->pending.answers[i].bytes));
@@ -138,13 +134,8 @@ static void report_work(struct compute_job *job)
     json_object_set_new(j->result, "server",
                         admin_text(slice_word((struct slice[]){setting_value(v, SETTING_CLIENTS_SERVER)})));
     notes_add(j, v);
-    store_view_close(&v);
     buf_close(&series);
-}
-
-static void report_done(struct task *t)
-{
-    admin_wake(container_of(t, struct report_job, job.task)->call);
+    return false;
 }
 
 /* Pending records are collected before the barrier: one that is replicated meanwhile is then seen twice, instead of never. */
@@ -154,20 +145,15 @@ static bool report_make(struct admin_call *c, struct report_job *j)
     admin_synced_if_possible(c, admin_wake);
     if (!admin_wait(c) || !query_read(c, j))
         return false;
-    compute_submit(c->host->services->compute, &j->job);
-    admin_wait(c);
-    if (!j->result)
+    /* All reports share one account, and so one thread of the pool. */
+    if (admin_try_pieces(c, c->host->services->compute, UINT64_MAX, report_work, j))
         admin_fail(c, ERR_UNAVAILABLE, "try again", "cannot read the uptime records");
     return j->result != NULL;
 }
 
 ADMIN_COROUTINE(uptime)
 {
-    /* All reports share one account, and so one thread of the pool. */
-    struct report_job j = {
-        .job = {.task.run = report_done, .home = &c->host->loop->queue, .work = report_work, .account = UINT64_MAX},
-        .call = c,
-        .pending = {.kind = QUESTION_UPTIME, .wait_ms = ASK_MS}};
+    struct report_job j = {.call = c, .pending = {.kind = QUESTION_UPTIME, .wait_ms = ASK_MS}};
     struct buf csv = {0};
     if (admin_needs_member(c) && report_make(c, &j)) {
         if (admin_arg_bool(&c->request, "csv")) {

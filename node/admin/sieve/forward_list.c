@@ -5,6 +5,7 @@
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/sieve.h"
+#include "node/admin/steps.h"
 #include "node/transport/delivery/sieve/operator.h"
 #include "node/transport/delivery/sieve/cache.h"
 #include "node/core/runtime/address.h"
@@ -20,14 +21,12 @@ enum {
 };
 
 struct scan {
-    struct compute_job job;
     struct admin_call *call;
     struct lru cache;        /* for global scripts; the scan must not evict the scripts of deliveries */
     struct named_owner only; /* kind 0: all owners */
     bool outside_only;
     json_t *rows, *after;
     size_t owners, bytes;
-    int status;
 };
 
 /* One owner's scripts, in the order in which includes are found. */
@@ -200,51 +199,29 @@ static json_t *step(struct scan *scan, struct store_view *v)
     return s.owner.kind && !scan->only.id.kind ? script_owner_cursor(&s.owner) : NULL;
 }
 
-static void scan_work(struct compute_job *job)
+static bool scan_piece(void *arg, struct store_view *v)
 {
-    struct scan *scan = container_of(job, struct scan, job);
-    struct store_view *v;
-
-    job->more = false;
-    scan->status = store_view_open(scan->call->host->services->store, &v);
-    if (scan->status != 0)
-        return;
+    struct scan *scan = arg;
     bool confined = !scan->only.id.kind && access_is_confined(&scan->call->principal);
     json_t *after = confined ? confined_step(scan, v) : step(scan, v);
     json_decref(scan->after);
     scan->after = after;
-    job->more = scan->after && ++scan->owners < PAGE_OWNERS && scan->bytes < PAGE_BYTES;
-    store_view_close(&v);
+    return scan->after && ++scan->owners < PAGE_OWNERS && scan->bytes < PAGE_BYTES;
 }
 
-static void scan_done(struct task *t)
+ADMIN_COROUTINE(forwards)
 {
-    struct scan *scan = container_of(t, struct scan, job.task);
-    if (scan->status != 0)
-        admin_fail(scan->call, scan->status, NULL, "cannot read the metadata store: %s", err_text(scan->status));
-    else
-        admin_ok(scan->call, json_pack("{s:O, s:O*}", "forwards", scan->rows, "after", scan->after));
-    json_decref(scan->rows);
-    json_decref(scan->after);
-    lru_close(&scan->cache);
-    mem_free(scan);
-}
+    struct scan scan = {.call = c, .outside_only = admin_arg_bool(&c->request, "outside")};
 
-static void forwards(struct admin_call *c)
-{
-    struct scan *scan = mem_zalloc(sizeof *scan);
-
-    if (!script_owner_view(c, "owner", &scan->only)) {
-        mem_free(scan);
+    if (!script_owner_view(c, "owner", &scan.only))
         return;
-    }
-    scan->job = (struct compute_job){.task.run = scan_done, .home = &c->host->loop->queue, .work = scan_work};
-    scan->call = c;
-    sieve_cache_init(&scan->cache, CACHE_BYTES);
-    scan->outside_only = admin_arg_bool(&c->request, "outside");
-    scan->rows = json_array();
-    scan->after = json_copy(json_object_get(c->request.args, "after"));
-    compute_submit(c->host->services->behind, &scan->job);
+    sieve_cache_init(&scan.cache, CACHE_BYTES);
+    scan.rows = admin_own(c, json_array());
+    scan.after = json_copy(json_object_get(c->request.args, "after"));
+    if (admin_pieces(c, c->host->services->behind, 0, scan_piece, &scan))
+        admin_ok(c, json_pack("{s:O, s:O*}", "forwards", scan.rows, "after", scan.after));
+    json_decref(scan.after);
+    lru_close(&scan.cache);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
