@@ -4,6 +4,7 @@
 #include "node/admin/audit/steps.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/moment.h"
+#include "node/admin/steps.h"
 #include "node/core/runtime/address.h"
 #include "protocol/admin/result.h"
 #include "store/ownership.h"
@@ -67,15 +68,6 @@ static void word_add(struct trace_flow *f, struct store_view *v, const char *tex
 
 /* ---- rounds ---- */
 
-static void flow_free(struct trace_flow *f)
-{
-    question_close(&f->question);
-    trail_free(&f->trail);
-    for (size_t i = 0; i < f->context.term_n; i++)
-        keys_close(&f->context.terms[i]);
-    mem_free(f);
-}
-
 static uint64_t inbox_find(void *arg, uint64_t account)
 {
     struct store_view *v;
@@ -117,24 +109,29 @@ static void answers_read(struct compute_job *job)
 
 static void answers_done(struct task *t)
 {
-    struct trace_flow *f = container_of(t, struct trace_flow, job.task);
-    if (f->again) {
-        questions_ask(f->call->host->questions, &f->question);
-        return;
-    }
+    admin_wake(container_of(t, struct trace_flow, job.task)->call);
+}
+
+static void rounds_run(struct admin_call *c, struct trace_flow *f)
+{
+    f->job = (struct compute_job){
+        .task.run = answers_done, .home = &c->host->loop->queue, .work = answers_read, .account = TRAILS};
+    f->question = (struct question){.kind = QUESTION_TRACE, .wait_ms = WAIT_MS, .about_users = true};
+    next_write(f);
+    do {
+        if (admin_ask(c, &f->question)) {
+            admin_fail(c, ERR_CANCELED, NULL, "this node is stopping");
+            return;
+        }
+        compute_submit(c->host->services->compute, &f->job);
+        admin_wait(c);
+    } while (f->again);
     if (f->lacks_node)
         admin_incomplete(f->answer, json_string("Records from nodes that did not respond are not shown."));
-    admin_ok(f->call, f->answer);
-    flow_free(f);
+    admin_ok(c, f->answer);
 }
 
-static void answered(struct task *t)
-{
-    struct trace_flow *f = container_of(t, struct trace_flow, question.task);
-    compute_submit(f->call->host->services->compute, &f->job);
-}
-
-static void trace(struct admin_call *c)
+ADMIN_COROUTINE(trace)
 {
     const char *words[WORDS_MAX + 1];
     size_t n = admin_arg_list(&c->request, "what", words, WORDS_MAX + 1);
@@ -151,30 +148,24 @@ static void trace(struct admin_call *c)
         return;
     if (!confined) /* so that the address of a user who has moved finds what they got here */
         store_view_show_copies(v);
-    struct trace_flow *f = mem_zalloc(sizeof *f);
     tc.arg = c->host->services->store;
-    f->call = c;
-    f->trail = trail_new(&tc);
-    f->context = (struct steps_context){.store = c->host->services->store,
-                                        .now_ms = replication_trusted_ms(c->host->services->replication),
-                                        .principal = &c->principal};
+    struct trace_flow f = {.call = c, .trail = trail_new(&tc)};
+    f.context = (struct steps_context){.store = c->host->services->store,
+                                       .now_ms = replication_trusted_ms(c->host->services->replication),
+                                       .principal = &c->principal};
     for (size_t i = 0; i < n; i++) {
         char address[ADDRESS_TEXT_MAX];
         const char *word = without_name(words[i], address);
-        word_add(f, v, word, trail_word(f->trail));
-        word_add(f, v, word, &f->context.terms[f->context.term_n++]);
+        word_add(&f, v, word, trail_word(f.trail));
+        word_add(&f, v, word, &f.context.terms[f.context.term_n++]);
     }
     if (confined)
-        access_trace_term(v, &c->principal, trail_word(f->trail));
-    f->job = (struct compute_job){
-        .task.run = answers_done, .home = &c->host->loop->queue, .work = answers_read, .account = TRAILS};
-    f->question = (struct question){.task.run = answered,
-                                    .home = &c->host->loop->queue,
-                                    .kind = QUESTION_TRACE,
-                                    .wait_ms = WAIT_MS,
-                                    .about_users = true};
-    next_write(f);
-    questions_ask(c->host->questions, &f->question);
+        access_trace_term(v, &c->principal, trail_word(f.trail));
+    rounds_run(c, &f);
+    question_close(&f.question);
+    trail_free(&f.trail);
+    for (size_t i = 0; i < f.context.term_n; i++)
+        keys_close(&f.context.terms[i]);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "base/split.h"
+#include "node/admin/steps.h"
 #include "node/identity/access/access.h"
 #include "node/core/trace/note.h"
 #include "node/core/trace/search.h"
@@ -22,7 +23,6 @@ struct junk_row {
 
 struct inquiry {
     struct question question;
-    struct compute_job job;
     struct admin_call *call;
     struct store_view *view;
     json_t *page;
@@ -126,40 +126,22 @@ static void silent_add(struct inquiry *q)
             json_array_append_new(silent, admin_node_name(q->view, question->answers[i].node));
 }
 
-static void answers_read(struct compute_job *job)
+static bool answers_read(void *arg, struct store_view *v)
 {
-    struct inquiry *q = container_of(job, struct inquiry, job);
-    if (store_view_open(q->call->host->services->store, &q->view))
-        return;
+    struct inquiry *q = arg;
+    q->view = v;
     records_each(q, copies_match);
     records_each(q, checks_take);
     silent_add(q);
-    store_view_close(&q->view);
     for (const struct junk_row *row = q->rows; row < q->rows + q->row_n; row++) {
         json_t *reasons = json_object_get(row->json, "reasons");
         if (json_array_size(reasons) == 0 && (row->transaction ? row->cause != NULL : row->was_elsewhere))
             json_array_append_new(reasons, json_string(row->transaction ? row->cause : "moved"));
     }
+    return false;
 }
 
 /* ---- main loop ---- */
-
-static void inquiry_end(struct task *t)
-{
-    struct inquiry *q = container_of(t, struct inquiry, job.task);
-    admin_ok(q->call, q->page);
-    question_close(&q->question);
-    mem_free(q);
-}
-
-static void answered(struct task *t)
-{
-    struct inquiry *q = container_of(t, struct inquiry, question.task);
-    if (q->call->client) /* otherwise the node may be stopping, and the pool gone */
-        compute_submit(q->call->host->services->behind, &q->job);
-    else
-        inquiry_end(&q->job.task);
-}
 
 static void row_add(struct inquiry *q, json_t *json, struct mail_position at, struct search_query *query)
 {
@@ -179,23 +161,16 @@ void junk_reasons_answer(struct admin_call *c, json_t *page, const struct mail_p
 {
     json_t *rows = json_object_get(page, "mail");
     struct search_query query = {.since_ms = INT64_MAX, .streams = 1 << TRACE_MAIL, .term_n = 1};
-    struct inquiry *q = mem_zalloc(sizeof *q);
+    struct inquiry q = {
+        .question = {.kind = QUESTION_TRACE, .wait_ms = WAIT_MS, .about_users = true}, .call = c, .page = page};
     ENSURE(json_array_size(rows) <= JUNK_PAGE_MAX);
-    q->call = c;
-    q->page = page;
-    q->job = (struct compute_job){.task.run = inquiry_end, .home = &c->host->loop->queue, .work = answers_read};
-    q->question = (struct question){.task.run = answered,
-                                    .home = &c->host->loop->queue,
-                                    .kind = QUESTION_TRACE,
-                                    .wait_ms = WAIT_MS,
-                                    .about_users = true};
     json_object_set_new(page, "silent", json_array());
     for (size_t i = 0; i < json_array_size(rows); i++)
-        row_add(q, json_array_get(rows, i), at[i], &query);
-    search_query_write(&query, &q->question.ask);
+        row_add(&q, json_array_get(rows, i), at[i], &query);
+    search_query_write(&query, &q.question.ask);
     search_query_close(&query);
-    if (q->row_n)
-        questions_ask(c->host->questions, &q->question);
-    else
-        inquiry_end(&q->job.task);
+    if (q.row_n && admin_ask(c, &q.question) == 0 && c->client)
+        (void)admin_try_pieces(c, c->host->services->behind, 0, answers_read, &q);
+    admin_ok(c, page);
+    question_close(&q.question);
 }

@@ -7,8 +7,8 @@
 
 enum { JUNK_PAGE_MAX = 100 }; /* rows */
 
-/* Takes the reference to `page`, adds "reasons" and "checks" to each of its rows in "mail" and "silent" to itself, and ends the
- * call with it. at: the position of each row, which is copied. */
+/* In a coroutine (steps.h). Takes the reference to `page`, adds "reasons" and "checks" to each of its rows in "mail" and "silent"
+ * to itself, and ends the call with it. at: the position of each row. */
 void junk_reasons_answer(struct admin_call *c, json_t *page, const struct mail_position *at);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "node/admin/mail/junk_reasons.h"
 #include "node/admin/mail/mail_tools.h"
+#include "node/admin/steps.h"
 #include "protocol/mime/summary.h"
 
 enum {
@@ -23,7 +24,6 @@ struct search {
     struct mail_position junk_at[JUNK_PAGE_MAX]; /* of each row */
     unsigned steps;
     bool has_more;
-    int64_t reported_ms;
 };
 
 /* ---- low-priority pool ---- */
@@ -82,13 +82,6 @@ static void step_run(struct compute_job *job)
 
 /* ---- main loop ---- */
 
-static void search_free(struct search *s)
-{
-    mail_scan_close(&s->scan);
-    json_decref(s->rows);
-    mem_free(s);
-}
-
 static json_t *page_make(const struct search *s)
 {
     json_t *notes = json_array(), *data = json_pack("{s:O, s:o}", "mail", s->rows, "notes", notes);
@@ -115,21 +108,24 @@ static json_t *page_make(const struct search *s)
 
 static void step_done(struct task *t)
 {
-    struct search *s = container_of(t, struct search, job.task);
-    if (s->status || !s->call->client) {
-        int status = s->status ? s->status : ERR_CANCELED;
-        admin_fail(s->call, status, "see: mailctl status", "the search stopped: %s", err_text(status));
-        search_free(s);
-    } else if (s->has_more || s->scan.done) {
-        if (s->scan.junk_only)
-            junk_reasons_answer(s->call, page_make(s), s->junk_at);
-        else
-            admin_ok(s->call, page_make(s));
-        search_free(s);
-    } else {
-        mail_scan_progress(s->call, &s->scan, "messages searched", &s->reported_ms);
+    admin_wake(container_of(t, struct search, job.task)->call);
+}
+
+static void page_answer(struct admin_call *c, struct search *s)
+{
+    int64_t reported_ms = clock_steady_ms();
+    while (!s->status && c->client && !s->has_more && !s->scan.done) {
+        mail_scan_progress(c, &s->scan, "messages searched", &reported_ms);
         mail_scan_submit(&s->scan, &s->job);
+        admin_wait(c);
     }
+    int status = s->status || c->client ? s->status : ERR_CANCELED;
+    if (status)
+        admin_fail(c, status, "see: mailctl status", "the search stopped: %s", err_text(status));
+    else if (s->scan.junk_only)
+        junk_reasons_answer(c, page_make(s), s->junk_at);
+    else
+        admin_ok(c, page_make(s));
 }
 
 static bool cursor_take(struct search *s)
@@ -148,20 +144,16 @@ static bool cursor_take(struct search *s)
     return true;
 }
 
-static void search_begin(struct admin_call *c)
+ADMIN_COROUTINE(search)
 {
-    struct search *s = mem_zalloc(sizeof *s);
-    s->call = c;
-    s->rows = json_array();
-    s->scan.junk_only = strcmp(c->request.verb->name, "junk list") == 0;
-    s->scan.source = s->scan.junk_only ? MAIL_IN_MAILBOXES : MAIL_ALSO_HELD;
-    s->limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : UINT64_MAX;
-    s->reported_ms = clock_steady_ms();
-    s->job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
-    if (mail_scan_from_call(c, &s->scan) && cursor_take(s))
-        step_done(&s->job.task);
-    else
-        search_free(s);
+    struct search s = {.call = c, .rows = admin_own(c, json_array())};
+    s.scan.junk_only = strcmp(c->request.verb->name, "junk list") == 0;
+    s.scan.source = s.scan.junk_only ? MAIL_IN_MAILBOXES : MAIL_ALSO_HELD;
+    s.limit = admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : UINT64_MAX;
+    s.job = (struct compute_job){.task.run = step_done, .home = &c->host->loop->queue, .work = step_run};
+    if (mail_scan_from_call(c, &s.scan) && cursor_take(&s))
+        page_answer(c, &s);
+    mail_scan_close(&s.scan);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -169,7 +161,7 @@ static void search_begin(struct admin_call *c)
 
 #define FOUND_FIELDS "user, uid:int, in_junk:bool, from_address, " MESSAGE_FIELDS
 
-ADMIN_OPERATION(mail_search, 1520, search_begin,
+ADMIN_OPERATION(mail_search, 1520, search,
     .name = "mail search",
     .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
@@ -199,7 +191,7 @@ ADMIN_OPERATION(mail_search, 1520, search_begin,
     .access = {.roles = DOMAIN_ADMIN, .flags = RULE_FILTERED, BY_USER_OR_DOMAIN,
                .free = MAIL_CRITERIA_NAMES " all_links limit after"})
 
-ADMIN_OPERATION(junk_list, 1524, search_begin,
+ADMIN_OPERATION(junk_list, 1524, search,
     .name = "junk list",
     .barrier = BARRIER_REQUIRED,
     .audit = AUDIT_FIRST,
