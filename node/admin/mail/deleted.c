@@ -16,7 +16,7 @@
 #include "node/admin/mail/deleted_items.h"
 #include "node/admin/refusal.h"
 #include "node/admin/steps.h"
-#include "node/core/runtime/proposal.h"
+#include "node/core/runtime/frame.h"
 #include "node/core/trace/trace.h"
 #include "protocol/admin/result.h"
 #include "node/identity/access/access.h"
@@ -36,8 +36,6 @@ struct found {
 };
 struct deleted {
     struct admin_call *call;
-    struct compute_job job;
-    struct proposal proposal;
     uint64_t account;
     bool is_list, dry_run;
     char address[ADMIN_ADDRESS_MAX];
@@ -85,18 +83,14 @@ static bool target_folder_add(void *arg, const struct store_mailbox *m)
 
 /* A restore consumes the retained copies of mail that it puts back where it was (store/account/retained_copies.h), but not of mail that it
  * puts elsewhere with --to. So the target may hold that mail already. */
-static void target_index(struct compute_job *job)
+static bool target_index(void *arg, struct store_view *v)
 {
-    struct deleted *d = container_of(job, struct deleted, job);
-    struct store_view *v;
+    struct deleted *d = arg;
     struct store_account a;
-    d->status = store_view_open(d->call->host->services->store, &v);
-    if (d->status)
-        return;
     if (store_account_find(v, slice_str(d->address), &a) == 0)
         store_mailbox_each(v, a.id, target_folder_add, &(struct look){d, v});
-    store_view_close(&v);
     message_index_sort(&d->target);
+    return false;
 }
 
 /* ---- the look: a thread of the pool ---- */
@@ -215,32 +209,25 @@ static bool look_at(void *arg, const struct store_kept *k)
     return d->at_end;
 }
 
-static void look(struct compute_job *job)
+static bool look(void *arg, struct store_view *v)
 {
-    struct deleted *d = container_of(job, struct deleted, job);
-    struct look l = {.d = d};
+    struct deleted *d = arg;
     struct store_account a = {0};
     struct store_mailbox m;
-    d->status = store_view_open(d->call->host->services->store, &l.v);
-    if (d->status)
-        return;
-    d->status = store_account_find(l.v, slice_str(d->address), &a);
-    d->left = d->status ? 0 : store_kept_left(l.v, &a);
-    d->mailbox_known |= !d->mailbox || store_mailbox_find(l.v, a.id, slice_str(d->mailbox), &m) == 0;
+    d->status = store_account_find(v, slice_str(d->address), &a);
+    d->left = d->status ? 0 : store_kept_left(v, &a);
+    d->mailbox_known |= !d->mailbox || store_mailbox_find(v, a.id, slice_str(d->mailbox), &m) == 0;
     d->account = a.id;
     d->looks = 0;
     d->at_end = true;
     if (d->status == 0 && !d->left)
-        store_kept_each(l.v, &a, &d->after, d->is_list, look_at, &l);
+        store_kept_each(v, &a, &d->after, d->is_list, look_at, &(struct look){d, v});
     d->exceeds_quota = d->wanted_bytes && a.quota_bytes && a.used_bytes + d->wanted_bytes > a.quota_bytes;
     d->exceeds_quota |= d->wanted_bytes && a.quota_messages && a.messages + d->matched > a.quota_messages;
-    store_view_close(&l.v);
-    job->more = !d->at_end && d->n == 0;
+    return !d->at_end && d->n == 0;
 }
 
 /* ---- main loop ---- */
-
-static void look_on(struct deleted *d);
 
 static void finish(struct deleted *d)
 {
@@ -305,10 +292,6 @@ static void end(struct deleted *d, int status, const char *why)
                    (unsigned long long)d->came);
     else
         admin_fail(d->call, status, hint_of(d, status), "%s", why);
-    json_decref(d->rows);
-    json_decref(d->by_name);
-    message_index_close(&d->target);
-    mem_free(d);
 }
 
 /* For mailctl trace. Messages `from` to `to` of those found came from one mailbox into one, and keep their order. */
@@ -365,35 +348,26 @@ static void result_count(struct deleted *d, const Merlion__Result *r)
     }
 }
 
-static void step_done(struct proposal *p, int status, const Merlion__Result *r)
+static int step(struct deleted *d, const Merlion__Command *command, struct err_detail *why)
 {
-    struct deleted *d = container_of(p, struct deleted, proposal);
-    char why[256];
-    snprintf(why, sizeof why, "%s", r && r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(status));
-    if (status == 0) {
-        result_count(d, r);
-        result_note(d, r);
-    }
+    const Merlion__Result *r;
+    int rc = frame_propose(d->call->frame, command, 0, &r);
+    if (rc)
+        return err_set(why, rc, "%s", r && r->text && r->text[0] ? admin_refusal_text(r->text) : err_text(rc));
+    result_count(d, r);
+    result_note(d, r);
     d->n = 0;
-    if (status || (d->at_end && !d->left))
-        end(d, status, why);
-    else
-        look_on(d);
+    return 0;
 }
 
-static void step(struct deleted *d, const Merlion__Command *c)
-{
-    proposal_send(&d->proposal, d->call->host->services->replication, &d->call->host->loop->queue, c, 0, step_done);
-}
-
-static void mailbox_step(struct deleted *d)
+static int mailbox_step(struct deleted *d, struct err_detail *why)
 {
     COMMAND(Upkeep, upkeep, UPKEEP);
     op.keep = d->left;
-    step(d, &command);
+    return step(d, &command, why);
 }
 
-static void undelete_step(struct deleted *d)
+static int undelete_step(struct deleted *d, struct err_detail *why)
 {
     COMMAND(Undelete, undelete, UNDELETE);
     Merlion__Kept *list[STORE_STEP];
@@ -403,47 +377,41 @@ static void undelete_step(struct deleted *d)
     op.kept = list;
     op.n_kept = d->n;
     op.mailbox = d->into;
-    step(d, &command);
+    return step(d, &command, why);
 }
 
-static void looked(struct task *t)
-{
-    struct deleted *d = container_of(t, struct deleted, job.task);
-    if (d->status)
-        end(d, d->status, d->status == ERR_NOTFOUND ? "no such user" : err_text(d->status));
-    else if (d->left)
-        mailbox_step(d);
-    else if (d->n)
-        undelete_step(d);
-    else if (!d->mailbox_known)
-        end(d, ERR_NOTFOUND, "no such mailbox, and no deleted mail from a mailbox of that name");
-    else
-        end(d, 0, NULL);
-}
-
-static void look_on(struct deleted *d)
+/* False: the client has left. */
+static bool progress_tell(struct deleted *d)
 {
     int64_t now = clock_steady_ms();
-    if (now - d->told_ms >= TELL_MS) {
-        d->told_ms = now;
-        if (!admin_progress(d->call, json_pack("{s:s, s:I, s:I}", "what", "restoring deleted mail", "bodies",
-                                               (json_int_t)d->came, "bytes", (json_int_t)d->came_bytes))) {
-            end(d, ERR_CANCELED, "stopped");
-            return;
-        }
-    }
-    d->job.more = false;
-    compute_submit(d->call->host->services->compute, &d->job);
+    if (now - d->told_ms < TELL_MS)
+        return true;
+    d->told_ms = now;
+    return admin_progress(d->call, json_pack("{s:s, s:I, s:I}", "what", "restoring deleted mail", "bodies",
+                                             (json_int_t)d->came, "bytes", (json_int_t)d->came_bytes));
 }
 
-static void look_begin(struct task *t)
+static int mail_walk(struct deleted *d, struct err_detail *why)
 {
-    struct deleted *d = container_of(t, struct deleted, job.task);
-    d->job = (struct compute_job){.task.run = looked, .home = &d->call->host->loop->queue, .work = look};
-    if (d->status)
-        end(d, d->status, err_text(d->status));
-    else
-        look_on(d);
+    const struct services *s = d->call->host->services;
+    int rc = d->to ? admin_try_pieces(d->call, s->behind, 0, target_index, d) : 0;
+    if (rc)
+        return err_set(why, rc, "%s", err_text(rc));
+    do {
+        if (!progress_tell(d))
+            return err_set(why, ERR_CANCELED, "stopped");
+        rc = admin_try_pieces(d->call, s->compute, 0, look, d);
+        rc = rc ? rc : d->status;
+        if (rc)
+            return err_set(why, rc, "%s", rc == ERR_NOTFOUND ? "no such user" : err_text(rc));
+        if (d->left)
+            rc = mailbox_step(d, why);
+        else if (d->n)
+            rc = undelete_step(d, why);
+        else if (!d->mailbox_known)
+            rc = err_set(why, ERR_NOTFOUND, "no such mailbox, and no deleted mail from a mailbox of that name");
+    } while (rc == 0 && (!d->at_end || d->left));
+    return rc;
 }
 
 /* ---- what is wanted ---- */
@@ -458,9 +426,14 @@ static bool times_take(struct deleted *d)
     return admin_times(d->call, &d->since_ms, &d->until_ms);
 }
 
-static void begin(struct admin_call *c)
+ADMIN_COROUTINE(undelete)
 {
     const bool is_list = deleted_is_list(c);
+    json_object_set_new(admin_result(c), "folders", json_array());
+    /* The folders come first: restoring a message would create its folder without the old subscription. */
+    if (deleted_selects_mail(c) && !admin_arg_bool(&c->request, "discarded") &&
+        !deleted_folders_restore(c, is_list || admin_arg_bool(&c->request, "dry_run")))
+        return;
     uint64_t limit =
         admin_arg_given(&c->request, "limit") ? admin_arg_size(&c->request, "limit") : DELETED_LIST_DEFAULT;
     if (limit > LIST_MAX) {
@@ -472,50 +445,26 @@ static void begin(struct admin_call *c)
                    "options that select mail cannot be combined with those for calendars and contacts");
         return;
     }
-    struct deleted *d = mem_zalloc(sizeof *d);
-    d->call = c;
-    if (!times_take(d)) {
-        mem_free(d);
+    struct deleted d = {.call = c, .is_list = is_list, .limit = limit};
+    if (!times_take(&d))
         return;
-    }
-    d->is_list = is_list;
-    d->dry_run = admin_arg_bool(&c->request, "dry_run");
-    d->mailbox = admin_mailbox(admin_arg_string(&c->request, "mailbox"));
-    d->mailbox_known = json_array_size(json_object_get(admin_result(c), "folders")) > 0;
-    d->message = admin_arg_string(&c->request, "message");
-    d->to = admin_mailbox(admin_arg_string(&c->request, "to"));
-    d->limit = limit;
+    d.dry_run = admin_arg_bool(&c->request, "dry_run");
+    d.mailbox = admin_mailbox(admin_arg_string(&c->request, "mailbox"));
+    d.mailbox_known = json_array_size(json_object_get(admin_result(c), "folders")) > 0;
+    d.message = admin_arg_string(&c->request, "message");
+    d.to = admin_mailbox(admin_arg_string(&c->request, "to"));
     const bool chooses = admin_arg_given(&c->request, "discarded");
-    d->with_deleted = !admin_arg_bool(&c->request, "discarded");
-    d->with_discarded = chooses ? !d->with_deleted : is_list || d->message;
-    d->with_purged = is_list && !chooses;
-    d->rows = json_array();
-    d->by_name = json_object();
-    d->told_ms = clock_steady_ms();
-    admin_lower(admin_arg_string(&c->request, "user"), d->address);
-    d->job = (struct compute_job){.task.run = look_begin, .home = &c->host->loop->queue, .work = target_index};
-    if (!deleted_selects_mail(c))
-        end(d, 0, NULL);
-    else if (d->to)
-        compute_submit(c->host->services->behind, &d->job);
-    else
-        look_begin(&d->job.task);
-}
-
-/* The folders come first: restoring a message would create its folder without the old subscription. */
-static void steps_run(struct admin_call *c)
-{
-    if (deleted_folders_restore(c, deleted_is_list(c) || admin_arg_bool(&c->request, "dry_run")))
-        begin(c);
-}
-
-static void undelete(struct admin_call *c)
-{
-    json_object_set_new(admin_result(c), "folders", json_array());
-    if (deleted_selects_mail(c) && !admin_arg_bool(&c->request, "discarded"))
-        admin_coroutine_start(c, steps_run);
-    else
-        begin(c);
+    d.with_deleted = !admin_arg_bool(&c->request, "discarded");
+    d.with_discarded = chooses ? !d.with_deleted : is_list || d.message;
+    d.with_purged = is_list && !chooses;
+    d.rows = admin_own(c, json_array());
+    d.by_name = admin_own(c, json_object());
+    d.told_ms = clock_steady_ms();
+    admin_lower(admin_arg_string(&c->request, "user"), d.address);
+    struct err_detail why = {};
+    int rc = deleted_selects_mail(c) ? mail_walk(&d, &why) : 0;
+    end(&d, rc, why.text);
+    message_index_close(&d.target);
 }
 
 /* ---- how long it stays ---- */

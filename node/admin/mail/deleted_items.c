@@ -270,7 +270,7 @@ static void result_send(const struct walk *w)
     admin_ok(c, json_incref(admin_result(c)));
 }
 
-static void walk_run(struct admin_call *c)
+void deleted_items_answer(struct admin_call *c)
 {
     const bool is_list = deleted_is_list(c);
     struct store_account a;
@@ -293,9 +293,4 @@ static void walk_run(struct admin_call *c)
     arena_close(&w.arena);
     buf_close(&w.properties);
     buf_close(&w.bytes);
-}
-
-void deleted_items_answer(struct admin_call *c)
-{
-    admin_coroutine_start(c, walk_run);
 }

@@ -11,7 +11,7 @@ bool deleted_selects_mail(const struct admin_call *c);
 bool deleted_selects_items(const struct admin_call *c);
 
 bool deleted_is_list(const struct admin_call *c); /* `undelete list` restores nothing */
-/* Lists or restores the items, adds them to admin_result, and ends the call. */
+/* In a coroutine (steps.h). Lists or restores the items, adds them to admin_result, and ends the call. */
 void deleted_items_answer(struct admin_call *c);
 
 #endif
