@@ -5,15 +5,8 @@
 /* Forgers and forwarders fail under any policy, so a few failures must not hold it back. */
 enum { DAYS_MIN = 7, PASSED_PERCENT_MIN = 98 };
 
-struct advice {
-    struct admin_call *call;
-    json_t *result;
-    const char *step;
-};
-
-static json_t *note_new(const struct advice *a, struct report_dmarc_totals t)
+static json_t *note_new(const char *domain, const char *step, struct report_dmarc_totals t)
 {
-    const char *domain = admin_arg_string(&a->call->request, "name");
     unsigned long long passed = t.messages - t.failed;
     bool passes = passed * 100 >= t.messages * PASSED_PERCENT_MIN;
     bool ready = passes && t.days >= DAYS_MIN;
@@ -21,34 +14,20 @@ static json_t *note_new(const struct advice *a, struct report_dmarc_totals t)
     buf_printf(&what, "%llu of %llu reported messages passed in %u day%s: ", passed, (unsigned long long)t.messages,
                t.days, t.days == 1 ? "" : "s");
     if (ready)
-        buf_printf(&what, "%s, unless the record changed within the last %d days", a->step, DAYS_MIN);
+        buf_printf(&what, "%s, unless the record changed within the last %d days", step, DAYS_MIN);
     else if (passes)
-        buf_printf(&what, "wait for %d days of reports before you %s", DAYS_MIN, a->step);
+        buf_printf(&what, "wait for %d days of reports before you %s", DAYS_MIN, step);
     else
-        buf_printf(&what, "look for your own senders among the failures (mailctl domain reports) before you %s",
-                   a->step);
+        buf_printf(&what, "look for your own senders among the failures (mailctl domain reports) before you %s", step);
     json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:o, s:n}", "state", "note", "code", ready ? "tighten" : "wait",
                             "type", "DMARC", "name", domain, "what", admin_text(buf_slice(&what)), "write");
     buf_close(&what);
     return row;
 }
 
-static void totals_got(void *arg, struct report_dmarc_totals totals)
+void admin_dmarc_advise(struct admin_call *c, json_t *records, const char *step)
 {
-    struct advice *a = arg;
+    struct report_dmarc_totals totals = admin_dmarc_totals_get(c);
     if (totals.messages > 0)
-        json_array_append_new(json_object_get(a->result, "records"), note_new(a, totals));
-    admin_ok(a->call, a->result);
-    mem_free(a);
-}
-
-void admin_dmarc_advise(struct admin_call *c, json_t *result, const char *step)
-{
-    if (!step) {
-        admin_ok(c, result);
-        return;
-    }
-    struct advice *a = mem_alloc(sizeof *a);
-    *a = (struct advice){c, result, step};
-    admin_dmarc_totals_get(c, totals_got, a);
+        json_array_append_new(records, note_new(admin_arg_string(&c->request, "name"), step, totals));
 }

@@ -4,8 +4,7 @@
 
 #include "node/admin/admin.h"
 
-/* Ends the call with `result`, which it takes over, after adding a note to its records if there are reports.
- * step: from dmarc_next_step, or NULL. */
-void admin_dmarc_advise(struct admin_call *c, json_t *result, const char *step);
+/* A step (steps.h) that adds a note to `records` if there are reports. step: from dmarc_next_step. */
+void admin_dmarc_advise(struct admin_call *c, json_t *records, const char *step);
 
 #endif

@@ -146,29 +146,35 @@ static json_t *notes_of(const struct list *findings, const unsigned *count)
     return notes;
 }
 
+struct check {
+    struct admin_call *call;
+    json_t *result;
+    const char *dmarc_step;
+};
+
 static void found(void *arg, const struct list *findings)
 {
-    struct admin_call *c = arg;
+    struct check *k = arg;
     unsigned count[FINDING_NOTE + 1] = {0};
-    const char *dmarc_step = NULL;
     json_t *rows = json_array();
     for (const struct list *it = findings->next; it != findings; it = it->next) {
         const struct domain_finding *f = container_of(it, struct domain_finding, place);
         json_array_append_new(rows, finding_row(f));
         count[f->state]++;
         if (f->dmarc_step)
-            dmarc_step = f->dmarc_step;
+            k->dmarc_step = f->dmarc_step;
     }
-    json_t *result = json_pack("{s:o, s:i, s:i, s:i, s:o}", "records", rows, "missing", (int)count[FINDING_MISSING],
-                               "wrong", (int)count[FINDING_WRONG], "unknown", (int)count[FINDING_UNKNOWN], "notes",
-                               notes_of(findings, count));
-    admin_dmarc_advise(c, result, dmarc_step);
+    k->result = json_pack("{s:o, s:i, s:i, s:i, s:o}", "records", rows, "missing", (int)count[FINDING_MISSING], "wrong",
+                          (int)count[FINDING_WRONG], "unknown", (int)count[FINDING_UNKNOWN], "notes",
+                          notes_of(findings, count));
+    admin_wake(k->call);
 }
 
 ADMIN_COROUTINE(domain_check)
 {
     struct domain_records r;
     struct err_detail e;
+    struct check k = {.call = c};
     if (!records_get(c, &r))
         return;
     const struct domain_check_config config = {.loop = c->host->loop,
@@ -176,10 +182,16 @@ ADMIN_COROUTINE(domain_check)
                                                .resolvers = c->host->config->queue_resolvers,
                                                .ca_file = c->host->config->queue_ca_file,
                                                .done = found,
-                                               .arg = c};
+                                               .arg = &k};
     int rc = domain_check_begin(&config, &r, &e);
-    if (rc)
+    if (rc) {
         admin_fail(c, rc, NULL, "%s", e.text);
+        return;
+    }
+    admin_wait(c);
+    if (k.dmarc_step)
+        admin_dmarc_advise(c, json_object_get(k.result, "records"), k.dmarc_step);
+    admin_ok(c, k.result);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/common/moment.h"
+#include "node/admin/steps.h"
 #include "node/identity/directory/directory.h"
 #include "node/transport/domain/report_scan.h"
 #include "node/core/runtime/body_source.h"
@@ -30,39 +31,11 @@ struct reports_call {
     struct body_get fetch;
     struct report_scan scan;
     char domain[ADMIN_ADDRESS_MAX], address[ADMIN_ADDRESS_MAX + 16];
-    int state;                        /* of the last step */
-    int64_t progress_ms, deadline_ms; /* steady */
+    int state;           /* of the last step */
+    int64_t deadline_ms; /* steady */
     json_t *result;
-    admin_dmarc_totals_done *done; /* NULL: the call is mailctl domain reports */
-    void *done_arg;
     struct report_dmarc_totals totals;
 };
-
-static void call_free(struct reports_call *r)
-{
-    report_scan_close(&r->scan);
-    report_summary_free(&r->scan.summary);
-    mem_free(r);
-}
-
-/* Frees r. */
-static void totals_end(struct reports_call *r)
-{
-    r->done(r->done_arg, r->totals);
-    json_decref(r->result);
-    call_free(r);
-}
-
-/* Frees r. */
-static void scan_fail(struct reports_call *r, int status, const char *hint, const char *text)
-{
-    if (r->done) {
-        totals_end(r);
-        return;
-    }
-    admin_fail(r->call, status, hint, "%s", text);
-    call_free(r);
-}
 
 /* ---- the result: the pool ---- */
 
@@ -128,68 +101,57 @@ static void step_run(struct compute_job *job)
 
 /* ---- between steps: the main loop ---- */
 
-/* False: the call has failed, and r is freed. */
-static bool is_still_wanted(struct reports_call *r)
+static bool is_still_wanted(const struct reports_call *r)
 {
-    if (r->call->client && r->scan.services->behind && r->scan.services->replication)
-        return true;
-    scan_fail(r, ERR_CANCELED, NULL, "canceled");
-    return false;
+    return r->call->client && r->scan.services->behind && r->scan.services->replication;
 }
 
 static void body_fetched(struct task *t)
 {
-    struct reports_call *r = container_of(t, struct reports_call, fetch.task);
-    if (r->fetch.status == 0 && !r->fetch.part)
-        r->scan.fetched = bytes_ref(r->fetch.body);
-    bytes_unref(&r->fetch.body);
-    if (!is_still_wanted(r))
-        return;
-    if (r->fetch.status && body_is_cold(r->scan.services, &r->fetch.hash)) {
-        scan_fail(r, ERR_UNAVAILABLE, "see: mailctl storage status", "cannot read a report from the bucket");
-        return;
-    }
-    compute_submit(r->scan.services->behind, &r->job);
+    admin_wake(container_of(t, struct reports_call, fetch.task)->call);
 }
 
-static void scan_continue(struct reports_call *r)
+/* False: the body is in the bucket, and cannot be read. */
+static bool body_fetch(struct reports_call *r)
 {
-    if (!r->done && clock_steady_ms() >= r->progress_ms) {
-        r->progress_ms = clock_steady_ms() + PROGRESS_MS;
-        admin_progress(r->call, json_pack("{s:s, s:I, s:I}", "what", "reading reports", "bodies",
-                                          (json_int_t)r->scan.messages, "bytes", (json_int_t)r->scan.bytes));
-    }
-    if (r->state == REPORT_SCAN_MORE) {
-        compute_submit(r->scan.services->behind, &r->job);
-        return;
-    }
     r->fetch = (struct body_get){.task.run = body_fetched,
                                  .home = r->job.home,
                                  .hash = r->scan.missing,
                                  .deadline_ms = clock_steady_ms() + FETCH_MS};
     body_source_get(r->scan.services, &r->fetch, 0, REPORT_SCAN_MESSAGE_MAX);
+    admin_wait(r->call);
+    if (r->fetch.status == 0 && !r->fetch.part)
+        r->scan.fetched = bytes_ref(r->fetch.body);
+    bytes_unref(&r->fetch.body);
+    return r->fetch.status == 0 || !is_still_wanted(r) || !body_is_cold(r->scan.services, &r->fetch.hash);
 }
 
 static void step_done(struct task *t)
 {
-    struct reports_call *r = container_of(t, struct reports_call, job.task);
-    if (!r->result && r->state >= 0) {
-        if (is_still_wanted(r))
-            scan_continue(r);
-        return;
+    admin_wake(container_of(t, struct reports_call, job.task)->call);
+}
+
+/* 0: there is r->result, or an error in r->state. ERR_UNAVAILABLE: body_fetch has failed. */
+static int scan_run(struct reports_call *r, int64_t limit_ms, bool shows_progress)
+{
+    int64_t progress_ms = clock_steady_ms() + PROGRESS_MS;
+    r->scan.summary = report_summary_new(&r->scan.query);
+    r->deadline_ms = clock_steady_ms() + limit_ms;
+    r->job = (struct compute_job){.task.run = step_done, .home = &r->call->host->loop->queue, .work = step_run};
+    while (is_still_wanted(r)) {
+        compute_submit(r->scan.services->behind, &r->job);
+        admin_wait(r->call);
+        if (r->result || r->state < 0)
+            return 0;
+        if (shows_progress && clock_steady_ms() >= progress_ms) {
+            progress_ms = clock_steady_ms() + PROGRESS_MS;
+            admin_progress(r->call, json_pack("{s:s, s:I, s:I}", "what", "reading reports", "bodies",
+                                              (json_int_t)r->scan.messages, "bytes", (json_int_t)r->scan.bytes));
+        }
+        if (r->state != REPORT_SCAN_MORE && is_still_wanted(r) && !body_fetch(r))
+            return ERR_UNAVAILABLE;
     }
-    if (r->done) {
-        totals_end(r);
-        return;
-    }
-    if (r->result)
-        admin_ok(r->call, r->result);
-    else if (r->state == REPORT_SCAN_NO_PARSER)
-        admin_fail(r->call, ERR_UNAVAILABLE, "see: mailctl status",
-                   "cannot read reports: the parser process is not available");
-    else
-        admin_fail(r->call, r->state, NULL, "cannot read the metadata store: %s", err_text(r->state));
-    call_free(r);
+    return ERR_CANCELED;
 }
 
 /* ---- arguments. False: the call has failed ---- */
@@ -276,54 +238,44 @@ static bool accounts_find(struct reports_call *r)
     return v && accounts_resolve(r, v);
 }
 
-static struct reports_call *call_new(struct admin_call *c)
+struct report_dmarc_totals admin_dmarc_totals_get(struct admin_call *c)
 {
-    struct reports_call *r = mem_zalloc(sizeof *r);
-    r->call = c;
-    r->scan.services = c->host->services;
-    admin_lower(admin_arg_string(&c->request, "name"), r->domain);
-    return r;
-}
-
-static void scan_start(struct reports_call *r, int64_t limit_ms)
-{
-    r->scan.summary = report_summary_new(&r->scan.query);
-    r->progress_ms = clock_steady_ms() + PROGRESS_MS;
-    r->deadline_ms = clock_steady_ms() + limit_ms;
-    r->job = (struct compute_job){.task.run = step_done, .home = &r->call->host->loop->queue, .work = step_run};
-    if (is_still_wanted(r))
-        compute_submit(r->scan.services->behind, &r->job);
-}
-
-void admin_dmarc_totals_get(struct admin_call *c, admin_dmarc_totals_done *done, void *arg)
-{
-    struct reports_call *r = call_new(c);
-    struct store_view *v;
-    bool found = false;
-    r->done = done;
-    r->done_arg = arg;
-    snprintf(r->address, sizeof r->address, "postmaster@%s", r->domain);
-    if (r->scan.services->replication && store_view_open(r->scan.services->store, &v) == 0) {
-        found = address_resolve(r, v);
-        store_view_close(&v);
+    struct reports_call r = {.call = c, .scan.services = c->host->services};
+    admin_lower(admin_arg_string(&c->request, "name"), r.domain);
+    snprintf(r.address, sizeof r.address, "postmaster@%s", r.domain);
+    struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
+    if (v && address_resolve(&r, v)) {
+        int64_t since_ms = admin_now_ms(c) - (int64_t)DAYS_DEFAULT * 24 * 3600 * 1000;
+        r.scan.query =
+            (struct report_query){.domain = r.domain, .since_ms = since_ms, .until_ms = INT64_MAX, .limit = 1};
+        (void)scan_run(&r, TOTALS_MS, false);
     }
-    if (!found) {
-        totals_end(r);
+    json_decref(r.result);
+    report_scan_close(&r.scan);
+    report_summary_free(&r.scan.summary);
+    return r.totals;
+}
+
+ADMIN_COROUTINE(domain_reports)
+{
+    struct reports_call r = {.call = c, .scan.services = c->host->services};
+    admin_lower(admin_arg_string(&c->request, "name"), r.domain);
+    if (!query_read(&r) || !accounts_find(&r))
         return;
-    }
-    int64_t since_ms = replication_clock_ms(r->scan.services->replication) - (int64_t)DAYS_DEFAULT * 24 * 3600 * 1000;
-    r->scan.query = (struct report_query){.domain = r->domain, .since_ms = since_ms, .until_ms = INT64_MAX, .limit = 1};
-    scan_start(r, TOTALS_MS);
-}
-
-static void domain_reports(struct admin_call *c)
-{
-    struct reports_call *r = call_new(c);
-    if (!query_read(r) || !accounts_find(r)) {
-        call_free(r);
-        return;
-    }
-    scan_start(r, (int64_t)SCAN_MINUTES_MAX * 60 * 1000);
+    int rc = scan_run(&r, (int64_t)SCAN_MINUTES_MAX * 60 * 1000, true);
+    if (rc == ERR_CANCELED)
+        admin_fail(c, rc, NULL, "canceled");
+    else if (rc)
+        admin_fail(c, rc, "see: mailctl storage status", "cannot read a report from the bucket");
+    else if (r.result)
+        admin_ok(c, r.result);
+    else if (r.state == REPORT_SCAN_NO_PARSER)
+        admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status",
+                   "cannot read reports: the parser process is not available");
+    else
+        admin_fail(c, r.state, NULL, "cannot read the metadata store: %s", err_text(r.state));
+    report_scan_close(&r.scan);
+    report_summary_free(&r.scan.summary);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -5,10 +5,8 @@
 #include "node/admin/admin.h"
 #include "protocol/report/summary.h"
 
-/* totals: zero if the reports cannot be read, or not within a few seconds. */
-typedef void admin_dmarc_totals_done(void *arg, struct report_dmarc_totals totals);
-/* Adds up the last 30 days for the call's domain `name`, as mailctl domain reports does. Does not end the call. `done` is called once,
- * possibly before this returns. */
-void admin_dmarc_totals_get(struct admin_call *c, admin_dmarc_totals_done *done, void *arg);
+/* A step (steps.h) that adds up the last 30 days for the call's domain `name`, as mailctl domain reports does. The totals are zero if
+ * the reports cannot be read, or not within a few seconds. Does not end the call. */
+struct report_dmarc_totals admin_dmarc_totals_get(struct admin_call *c);
 
 #endif
