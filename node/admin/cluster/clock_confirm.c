@@ -1,5 +1,5 @@
 /* The operator's confirmation of a clock jump. Main loop. */
-#include "node/admin/admin.h"
+#include "node/admin/steps.h"
 #include "node/core/cluster/setting.h"
 
 #include <inttypes.h>
@@ -7,45 +7,34 @@
 
 enum { LOOK_MS = 100, LOOKS_MAX = 150 };
 
-static void acceptance_await(struct admin_call *c)
+/* The setting names the time, so that it confirms no later jump. False: the call has ended. */
+static bool confirmation_commit(struct admin_call *c)
 {
-    struct replication *r = c->host->services->replication;
-    if (replication_clock_jump_ms(r) == 0)
-        admin_ok(c, json_pack("{s:I}", "time_ms", (json_int_t)replication_clock_ms(r)));
-    else if (c->tries++ < LOOKS_MAX)
-        admin_later(c, LOOK_MS, acceptance_await);
-    else
-        admin_fail(c, ERR_TIMEOUT, "see: mailctl status",
-                   "the leader has not accepted the time: the clocks may have jumped again");
-}
-
-static void confirmation_committed(struct admin_call *c)
-{
-    json_decref(c->answer);
-    c->answer = NULL;
-    acceptance_await(c);
-}
-
-/* The setting names the time, so that it confirms no later jump. */
-static void confirmation_propose(struct admin_call *c)
-{
-    struct replication *r = c->host->services->replication;
     struct setting_command confirm;
     char median[24];
-    if (replication_clock_jump_ms(r) == 0) {
-        acceptance_await(c);
-        return;
-    }
-    (void)snprintf(median, sizeof median, "%" PRId64, replication_median_ms(r));
+    (void)snprintf(median, sizeof median, "%" PRId64, replication_median_ms(c->host->services->replication));
     setting_command(&confirm, CLOCK_CONFIRMED_SETTING, slice_str(median));
-    c->finish = confirmation_committed;
-    admin_propose(c, &confirm.command, "time", "see: mailctl status");
+    return admin_commit(c, &confirm.command, "time", "see: mailctl status");
+}
+
+ADMIN_COROUTINE(clock_confirm)
+{
+    const struct services *s = c->host->services;
+    if (replication_clock_jump_ms(s->replication) != 0 && !confirmation_commit(c))
+        return;
+    for (unsigned looks = 0; replication_clock_jump_ms(s->replication) != 0; looks++)
+        if (looks == LOOKS_MAX || admin_sleep(c, LOOK_MS)) {
+            admin_fail(c, ERR_TIMEOUT, "see: mailctl status",
+                       "the leader has not accepted the time: the clocks may have jumped again");
+            return;
+        }
+    admin_ok(c, json_pack("{s:I}", "time_ms", (json_int_t)admin_now_ms(c)));
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
 
-ADMIN_OPERATION(clock_confirm, 56, confirmation_propose,
+ADMIN_OPERATION(clock_confirm, 56, clock_confirm,
     .name = "cluster confirm-time",
     .barrier = BARRIER_REQUIRED,
     .zones = ZONE_NEED_ONE,

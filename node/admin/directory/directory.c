@@ -357,24 +357,13 @@ struct test {
     struct task done;
     struct admin_call *call;
     struct task_queue *home;
-    struct admin_scope scope;
-    struct ldap_config config;
     struct ldap_diagnosis diagnosis;
-    char address[2 * ADMIN_ADDRESS_MAX];
     json_t *report;
 };
 
-static void test_free(struct test *t)
-{
-    ldap_config_close(&t->config);
-    mem_free(t);
-}
-
 static void test_done(struct task *task)
 {
-    struct test *t = container_of(task, struct test, done);
-    admin_ok(t->call, t->report);
-    test_free(t);
+    admin_wake(container_of(task, struct test, done)->call);
 }
 
 static void test_run(struct ldap_job *job, struct ldap_worker *worker)
@@ -384,31 +373,32 @@ static void test_run(struct ldap_job *job, struct ldap_worker *worker)
     task_post(t->home, &t->done);
 }
 
-static void directory_test(struct admin_call *c)
+ADMIN_COROUTINE(directory_test)
 {
+    struct admin_scope scope;
+    struct ldap_config config;
+    char address[2 * ADMIN_ADDRESS_MAX] = "";
     const char *user = admin_arg_string(&c->request, "user"), *password = admin_arg_string(&c->request, "password");
     if (password && !user) {
         admin_fail(c, ERR_INVALID, "see: mailctl directory test --help", "checking a password requires a USER");
         return;
     }
-    struct test *t = mem_alloc(sizeof *t);
-    *t = (struct test){.job.run = test_run, .done.run = test_done, .call = c, .home = &c->host->loop->queue};
-    if (!config_find(c, &t->scope, &t->config)) {
-        test_free(t);
+    if (!config_find(c, &scope, &config))
         return;
-    }
     if (user && !strchr(user, '@'))
-        snprintf(t->address, sizeof t->address, "%.320s@%s", user, t->scope.name);
-    t->diagnosis = (struct ldap_diagnosis){.services = c->host->services,
-                                           .config = &t->config,
-                                           .domain = t->scope.name,
-                                           .address = t->address[0] ? t->address : user,
-                                           .password = password};
-    int rc = ldap_service_submit(c->host->services->ldap, &t->job);
-    if (rc == 0)
-        return;
-    admin_fail(c, rc, "try again", "cannot start the test: %s", err_text(rc));
-    test_free(t);
+        snprintf(address, sizeof address, "%.320s@%s", user, scope.name);
+    struct test t = {.job.run = test_run, .done.run = test_done, .call = c, .home = &c->host->loop->queue};
+    t.diagnosis = (struct ldap_diagnosis){.services = c->host->services,
+                                          .config = &config,
+                                          .domain = scope.name,
+                                          .address = address[0] ? address : user,
+                                          .password = password};
+    int rc = ldap_service_submit(c->host->services->ldap, &t.job);
+    if (rc)
+        admin_fail(c, rc, "try again", "cannot start the test: %s", err_text(rc));
+    else if (admin_wait(c))
+        admin_ok(c, t.report);
+    ldap_config_close(&config);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

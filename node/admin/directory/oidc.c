@@ -2,6 +2,7 @@
 
 #include "node/admin/common/attributes.h"
 #include "node/admin/logins/session.h"
+#include "node/admin/steps.h"
 #include "node/identity/directory/oidc/config.h"
 #include "node/identity/directory/oidc/service.h"
 #include "store/command.pb-c.h"
@@ -178,15 +179,11 @@ static void oidc_remove(struct admin_call *c)
 struct test {
     struct oidc_probe probe;
     struct admin_call *call;
-    struct target target;
 };
 
 static void test_done(struct task *task)
 {
-    struct test *t = container_of(task, struct test, probe.check.task);
-    admin_ok(t->call, json_pack("{s:s, s:b, s:o}", "domain", t->probe.domain, "passed", t->probe.check.status == 0,
-                                "steps", t->probe.steps));
-    mem_free(t);
+    admin_wake(container_of(task, struct test, probe.check.task)->call);
 }
 
 /* False: the call has failed. */
@@ -205,21 +202,20 @@ static bool claimed_user_find(struct admin_call *c, uint64_t *account_r)
     return true;
 }
 
-static void oidc_test(struct admin_call *c)
+ADMIN_COROUTINE(oidc_test)
 {
-    struct test *t = mem_zalloc(sizeof *t);
-    bool valid = target_find(c, true, &t->target) && claimed_user_find(c, &t->probe.check.account);
-    buf_close(&t->target.stored);
-    if (!valid) {
-        mem_free(t);
+    struct target target;
+    struct test t = {.probe.check = {.task.run = test_done, .home = &c->host->loop->queue}, .call = c};
+    bool valid = target_find(c, true, &target) && claimed_user_find(c, &t.probe.check.account);
+    buf_close(&target.stored);
+    if (!valid)
         return;
-    }
-    t->call = c;
-    t->probe.domain = t->target.scope.name;
-    t->probe.check.task.run = test_done;
-    t->probe.check.home = &c->host->loop->queue;
-    t->probe.check.secret = slice_trim(slice_str(admin_arg_string(&c->request, "token")));
-    oidc_probe_run(c->host->services->oidc, &t->probe);
+    t.probe.domain = target.scope.name;
+    t.probe.check.secret = slice_trim(slice_str(admin_arg_string(&c->request, "token")));
+    oidc_probe_run(c->host->services->oidc, &t.probe);
+    admin_wait(c);
+    admin_ok(c, json_pack("{s:s, s:b, s:o}", "domain", t.probe.domain, "passed", t.probe.check.status == 0, "steps",
+                          t.probe.steps));
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
