@@ -195,10 +195,14 @@ int connection_ask(struct connection *c, const char *verb, json_t *args, struct 
     if (c->remote)
         return remote_ask(c, verb, args, answer_r, detail);
     int rv = socket_ask(c, verb, args, answer_r, detail);
-    if (rv != 0 || !is_unknown(answer_r) || !admin_name_before(verb))
-        return rv;
-    admin_answer_close(answer_r);
-    return socket_ask(c, admin_name_before(verb), args, answer_r, detail);
+    if (rv == 0 && is_unknown(answer_r) && admin_name_before(verb)) {
+        admin_answer_close(answer_r);
+        rv = socket_ask(c, admin_name_before(verb), args, answer_r, detail);
+    }
+    if (rv == 0 && answer_r->kind == ADMIN_ERROR &&
+        (is_unknown(answer_r) || strstr(answer_r->text, " takes no argument ")))
+        answer_r->hint = "This node runs another release than mailctl, until it is restarted. See: mailctl upgrade";
+    return rv;
 }
 
 int connection_ask_once(const struct options *o, unsigned timeout_s, const char *verb, json_t *args,

@@ -166,8 +166,8 @@ void preview_print_whole(const json_t *preview)
 {
     struct buf out = {0};
 
-    if (json_get_slice(preview, "refusal").n == 0 && !preview_write(preview, &out) &&
-        !json_is_false(json_object_get(preview, "ok_to_stop")) && !admin_is_incomplete(preview))
+    if (!preview_write(preview, &out) && !json_is_false(json_object_get(preview, "ok_to_stop")) &&
+        !admin_is_incomplete(preview))
         buf_append_str(&out, "This would destroy no mail and lock out no user.\n");
     show_notes(preview, &out);
     ctl_print_escaped(stdout, buf_slice(&out));

@@ -8,8 +8,7 @@ const struct problem_kind problem_kinds[] = {
     {.code = "unknown", .runbook = "reference/problems.md#problem-codes"},
     {.code = "unreachable",
      .says = "is unreachable",
-     .advice = "The other nodes continue without it. Start it, or check its network and disk if it runs, and it "
-               "catches up automatically. If the machine is "
+     .advice = "Start it, or check its network and disk if it runs, and it catches up automatically. If the machine is "
                "lost, replace the node with `mailctl node replace`.",
      .command = "systemctl start maild",
      .fix = "systemctl start maild",

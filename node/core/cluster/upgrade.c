@@ -30,11 +30,12 @@ struct upgrade upgrade_look(const struct replication_status *s)
 void upgrade_waits_tell(const struct replication_status *s, bool is_current, char *out, size_t n)
 {
     struct buf names = {};
-    bool too_old = false, silent = false;
+    bool too_old = false, silent = false, refused = false;
     for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
         const bool is_too_old = strcmp(m->state, "too-old") == 0, runs = m->reachable || is_too_old;
         /* Without a barrier, a member of 0.8.0 may have finalized while this node was down. */
         const bool is_awaited = m->reachable ? is_current && m->format < store_format_newest : is_current || !s->leader;
+        refused |= m->self && strcmp(m->state, "refused") == 0;
         if (s->format >= STORE_FORMAT_LIVE || !counts(m) || !is_awaited)
             continue;
         buf_printf(&names, "%s%s (%s%s)", buf_len(&names) ? ", " : "", m->name, runs ? "runs " : "unreachable",
@@ -51,7 +52,11 @@ void upgrade_waits_tell(const struct replication_status *s, bool is_current, cha
                     : "start each with " MERLION_VERSION
                       ". If a majority is lost for good, see QUORUM LOSS in maild(8)";
     out[0] = 0;
-    if (buf_len(&names))
+    if (refused && buf_len(&names))
+        snprintf(out, n,
+                 "the cluster rejects it: it was removed, or runs on an old copy of its disk. Run maild reset, and "
+                 "join it again");
+    else if (buf_len(&names))
         snprintf(out, n, "the upgrade from data format %u waits for %.*s: %s", s->format, (int)buf_len(&names),
                  (const char *)buf_slice(&names).p, advice);
     buf_close(&names);

@@ -350,8 +350,10 @@ static void entry_take(void *arg, const struct config_entry *entry)
         return;
     unsigned before = config_line_set(p->config, section, entry->name, p->line);
     if (before)
-        config_report(p->config, CONFIG_ERROR, p->line, "[%s] %s is already set on line %u: keep only one of the lines",
-                      section, entry->name, before);
+        config_report(p->config, CONFIG_ERROR, p->line, "[%s] %s is already set on line %u: %s", section, entry->name,
+                      before,
+                      strcmp(entry->name, "proxy_trusted") == 0 ? "write all networks on one line, separated by spaces"
+                                                                : "remove one of the lines (0.8.0 used the later one)");
 }
 
 static void defaults(struct config *c)

@@ -1,4 +1,4 @@
-"""Three killed nodes of 0.5.0 finalize by themselves and lose nothing, also if they are killed again or one of them is late or too old.
+"""Three killed nodes of 0.5.0 finalize by themselves and lose nothing, also if they are killed again or one of them is late, lost or too old.
 
 releases/three-nodes/make describes the archive. The full form also tries each interruption alone, and random ones."""
 import contextlib
@@ -146,6 +146,21 @@ def member_too_old(site):
     site.open_whole()
 
 
+def lost_node(site):
+    """Its removal ends the wait. If it returns, it must not advise a recovery, which would make a second cluster."""
+    first, second, lost = site.nodes
+    first.start()
+    second.start()
+    wait_for(lambda: f"waits for {lost.name} (" in ask(first, "upgrade")["waiting"], 30, "the lost node is not awaited", every=0.3)
+    preview = first.ctl("upgrade", "finalize", "--preview", ok=False)
+    check("would be refused" in preview.stderr and "check.trusted" in preview.stdout, preview)
+    first.ctl("node", "remove", lost.name, "--yes")
+    wait_for(lambda: first.ready() and second.ready(), 60, "the upgrade still waits for the removed node")
+    compare(second, site.was)
+    lost.start()
+    wait_for(lambda: "the cluster rejects it" in ask(lost, "upgrade")["waiting"], 30, lambda: ask(lost, "upgrade"), every=0.3)
+
+
 def killed_at(site, steps):
     for step in steps:
         check(site.interrupt(**STEPS[step]) or not STEPS[step]["at"], f"no node was killed {step}")
@@ -154,7 +169,7 @@ def killed_at(site, steps):
 
 def run(t):
     site = Site(t)
-    for part in late_node, member_too_old:
+    for part in late_node, member_too_old, lost_node:
         site.reset()
         part(site)
         t.say(part.__name__.replace("_", " "))

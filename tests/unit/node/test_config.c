@@ -430,7 +430,7 @@ static void test_ambiguous(void **state)
         {MINIMAL "[queue]\nresolvers = 127.0.0.1\n  fd00::53\n", "whole value of resolvers on one line"},
         {MINIMAL LISTENER("a", "*:25") "proxy_trusted = 192.0.2.0/24\n\tfd00::/8 ::1/128\n", ":10: a value cannot"},
         {MINIMAL LISTENER("a", "*:25") "proxy_trusted = 192.0.2.0/24\nproxy_trusted = fd00::/8\n",
-         ":10: [listener a] proxy_trusted is already set on line 9"},
+         ":10: [listener a] proxy_trusted is already set on line 9: write all networks on one line"},
         {"[node]\nname = n1\ndata = d\n[peer]\nlisten = 0.0.0.0:7450\n", ":5: [peer] other nodes cannot connect"},
         {MINIMAL "advertise = [::]:7450\n", ":6: [peer] other nodes cannot connect to the wildcard address"},
         {MINIMAL "advertise = mail1\n", ":6: [peer] advertise = mail1: expected HOST:PORT"},
