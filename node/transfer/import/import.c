@@ -131,7 +131,7 @@ static void import_free(struct import *im)
     close(i->stream.fd);
     buf_close(&i->stream.in);
     mem_free(i->present);
-    number_map_close(&i->owned);
+    mem_free(i->owned);
     mem_free(im);
 }
 

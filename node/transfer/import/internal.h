@@ -71,8 +71,9 @@ struct importing {
     unsigned visit;            /* counts the openings. Several files can fill one mailbox, and overlap */
     struct import_map map;
     struct import_collection collection;
-    /* The email ids of all the account's mail, also of retained deleted mail. Read when first needed. */
-    struct number_map owned;
+    /* The email ids of all the account's mail, also of retained deleted mail, ascending. Read when first needed. */
+    uint64_t *owned;
+    size_t owned_n, owned_cap;
     bool has_owned;
 
     uint64_t mailbox;                        /* 0: none yet */

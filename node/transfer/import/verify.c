@@ -2,8 +2,9 @@
 #include "node/transfer/import/internal.h"
 
 #include "base/json.h"
-#include "node/transfer/stream/merge_check.h"
 #include "protocol/mime/summary.h"
+
+#include <stdlib.h>
 
 /* The stored message that an earlier run imported under this UID of a source. */
 static struct map_pair *paired_get(struct importing *i, struct store_view *v, uint32_t uid, struct store_message *m_r)
@@ -38,12 +39,55 @@ int shared_line(struct importing *i, json_t *line, json_t **answer_r)
 
 /* ---- mail that was moved or deleted here ---- */
 
+static void owned_add(struct importing *i, uint64_t email_id)
+{
+    if (i->owned_n == i->owned_cap) {
+        i->owned_cap = i->owned_cap ? 2 * i->owned_cap : 1024;
+        i->owned = mem_realloc(i->owned, i->owned_cap * sizeof *i->owned);
+    }
+    i->owned[i->owned_n++] = email_id;
+}
+
+static bool owned_message_add(void *arg, const struct store_message *m)
+{
+    owned_add(arg, m->email_id);
+    return true;
+}
+
+static bool owned_kept_add(void *arg, const struct store_kept *k)
+{
+    owned_add(arg, k->email_id);
+    return true;
+}
+
+struct owned_walk {
+    struct importing *i;
+    struct store_view *view;
+};
+
+static bool owned_mailbox_add(void *arg, const struct store_mailbox *m)
+{
+    struct owned_walk *w = arg;
+    if (m->id && m->selectable)
+        store_message_each(w->view, m->id, 1, UINT32_MAX, owned_message_add, w->i);
+    return true;
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const uint64_t *x = a, *y = b;
+    return *x < *y ? -1 : *x > *y;
+}
+
 static void owned_read(struct importing *i, struct store_view *v)
 {
     struct store_account a;
     i->has_owned = true;
+    store_mailbox_each(v, i->account, owned_mailbox_add, &(struct owned_walk){i, v});
     if (store_account_get(v, i->account, &a) == 0)
-        account_emails_read(v, &a, &i->owned);
+        store_kept_each(v, &a, &(struct store_kept){0}, false, owned_kept_add, i);
+    if (i->owned_n)
+        qsort(i->owned, i->owned_n, sizeof *i->owned, by_id);
 }
 
 /* For a message that the mailbox does not have, but may have had. */
@@ -55,7 +99,7 @@ static const char *absent_verdict(struct importing *i, struct store_view *v, con
             continue;
         if (!i->has_owned)
             owned_read(i, v);
-        if (number_map_get(&i->owned, c.email_id, NULL))
+        if (i->owned_n && bsearch(&c.email_id, i->owned, i->owned_n, sizeof *i->owned, by_id))
             return "moved";
     }
     return "unknown";

@@ -21,23 +21,12 @@ static bool retained_add(void *present, const struct store_kept *k)
     return true;
 }
 
-struct email_walk {
-    struct store_view *view;
-    struct number_map *emails;
-};
-
 static bool mailbox_add(void *arg, const struct store_mailbox *m)
 {
-    const struct email_walk *w = arg;
-    if (m->id && m->selectable)
-        store_message_each(w->view, m->id, 1, UINT32_MAX, message_add, w->emails);
+    struct comparison *c = arg;
+    if (m->selectable)
+        store_message_each(c->owner, m->id, 1, UINT32_MAX, message_add, &c->present);
     return true;
-}
-
-void account_emails_read(struct store_view *v, const struct store_account *a, struct number_map *emails)
-{
-    store_mailbox_each(v, a->id, mailbox_add, &(struct email_walk){v, emails});
-    store_kept_each(v, a, &(struct store_kept){0}, false, retained_add, emails);
 }
 
 static bool is_missing(struct comparison *c, const struct body_hash *hash)
@@ -82,7 +71,8 @@ void merge_check(struct store_view *copy, const struct store_account *in_copy, s
                  const struct store_account *at_owner, struct unmerged *total)
 {
     struct comparison c = {.copy = copy, .owner = owner, .total = total};
-    account_emails_read(owner, at_owner, &c.present);
+    store_mailbox_each(owner, at_owner->id, mailbox_add, &c);
+    store_kept_each(owner, at_owner, &(struct store_kept){0}, false, retained_add, &c.present);
     store_mailbox_each(copy, in_copy->id, mailbox_check, &c);
     if (in_copy->held || at_owner->held)
         store_kept_each(copy, in_copy, &(struct store_kept){0}, false, held_check, &c);

@@ -2,7 +2,6 @@
 #ifndef NODE_TRANSFER_MERGE_CHECK_H
 #define NODE_TRANSFER_MERGE_CHECK_H
 
-#include "base/number_map.h"
 #include "store/store.h"
 
 struct unmerged {
@@ -10,9 +9,6 @@ struct unmerged {
     int64_t newest_ms; /* when the last of these was saved */
     uint64_t held;     /* deleted messages of users who are on legal hold in either cluster */
 };
-
-/* Adds the email IDs of the messages in the account's mailboxes and in its retained mail. */
-void account_emails_read(struct store_view *v, const struct store_account *a, struct number_map *emails);
 
 /* Adds one account to *total. The owner has a message if it is in any of the account's mailboxes, or in its retained mail. */
 void merge_check(struct store_view *copy, const struct store_account *in_copy, struct store_view *owner,
