@@ -45,7 +45,7 @@ static void fatal(struct raft_guard *g, int raft_status, const char *what)
 
 /* ---- load ---- */
 
-static void loaded_free(struct raft_snapshot *s, struct raft_entry *entries, size_t n)
+void raft_loaded_free(struct raft_snapshot *s, struct raft_entry *entries, size_t n)
 {
     void *batch = NULL;
     for (size_t i = 0; i < n; i++) {
@@ -89,7 +89,7 @@ static int guard_load(struct raft_io *io, raft_term *term, raft_id *voted_for, s
     if (falls)
         snprintf(io->errmsg, sizeof io->errmsg, "terms decrease within the log: its segments are out of order");
     if (falls || g->ev.loaded(g->ev.arg, last, last_term, bytes) != 0) {
-        loaded_free(*snapshot, *entries, *n_entries);
+        raft_loaded_free(*snapshot, *entries, *n_entries);
         *snapshot = NULL;
         *entries = NULL;
         *n_entries = 0;

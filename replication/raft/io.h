@@ -99,5 +99,7 @@ int raft_guard_receive(struct raft_guard *g, struct raft *r, uint64_t id, const 
 
 /* A transport that connects nobody: the peer links do. */
 void raft_guard_transport(struct raft_uv_transport *t);
+/* Frees what raft_io.load returned, as libraft does: entries that were read together share one allocation. `s` may be NULL. */
+void raft_loaded_free(struct raft_snapshot *s, struct raft_entry *entries, size_t n);
 
 #endif

@@ -59,25 +59,6 @@ static void offline_close(struct offline *o)
     uv_loop_close(&o->uv);
 }
 
-/* As libraft frees them: entries that were read together lie in one piece of memory. */
-static void loaded_free(struct raft_snapshot *s, struct raft_entry *entries, size_t n)
-{
-    void *batch = NULL;
-    for (size_t i = 0; i < n; i++) {
-        if (entries[i].batch != batch)
-            raft_free(entries[i].batch);
-        batch = entries[i].batch;
-    }
-    raft_free(entries);
-    if (!s)
-        return;
-    for (unsigned i = 0; i < s->n_bufs; i++)
-        raft_free(s->bufs[i].base);
-    raft_free(s->bufs);
-    raft_configuration_close(&s->configuration);
-    raft_free(s);
-}
-
 static void commands_each(const struct raft_offline_log *log, raft_index start, const struct raft_entry *entries,
                           size_t n)
 {
@@ -115,7 +96,7 @@ int raft_offline_read(const char *dir, uint64_t id, struct raft_offline_log *log
         log->last = start + n - 1;
         log->term = n ? entries[n - 1].term : snapshot ? snapshot->term : 0;
         commands_each(log, start, entries, n);
-        loaded_free(snapshot, entries, n);
+        raft_loaded_free(snapshot, entries, n);
         rc = log->term ? 0 : err_set(e, ERR_CORRUPT, "the Raft log in %s is empty", dir);
     }
     offline_close(&o);
@@ -239,6 +220,6 @@ int raft_offline_compact(const char *from, const char *to, uint64_t id, const st
             rc = failed(&o, "write the Raft log", rc, e);
         offline_close(&o);
     }
-    loaded_free(l.snapshot, l.entries, l.n);
+    raft_loaded_free(l.snapshot, l.entries, l.n);
     return rc;
 }
