@@ -81,13 +81,6 @@ int replication_convert_begin(struct replication_conversion *c, struct err_detai
 
 /* ---- the new node ---- */
 
-static void pair_free(char *pair)
-{
-    if (pair)
-        mem_wipe(pair, strlen(pair));
-    mem_free(pair);
-}
-
 int replication_convert_pin(const struct replication_conversion *c, uint64_t member, uint8_t pin_r[STORE_PIN_N])
 {
     struct pin pin;
@@ -95,7 +88,7 @@ int replication_convert_pin(const struct replication_conversion *c, uint64_t mem
     int rc = pair ? identity_pair_pin(pair, &pin) : ERR_INVALID;
     if (rc == 0)
         memcpy(pin_r, pin.sha256, STORE_PIN_N);
-    pair_free(pair);
+    identity_secret_free(pair);
     return rc;
 }
 
@@ -145,7 +138,7 @@ static int identity_convert(const struct replication_conversion *c, const struct
                                      .keys = &keys};
     int rc =
         pair ? identity_write(c->data_dir, &new, e) : err_set(e, ERR_INVALID, "cannot create the node's certificate");
-    pair_free(pair);
+    identity_secret_free(pair);
     mem_wipe(&keys, sizeof keys);
     return rc;
 }

@@ -269,8 +269,6 @@ int replication_join(const char *data_dir, const char *name, const char *token, 
         identity_token_keep(data_dir, &t);
     identity_close(&j.id);
     mem_wipe(&t, sizeof t);
-    if (pair)
-        mem_wipe(pair, strlen(pair));
-    mem_free(pair);
+    identity_secret_free(pair);
     return rc;
 }

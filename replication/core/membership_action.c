@@ -108,10 +108,7 @@ static void invited(struct replication *r, void *arg, int status, struct slice r
     if (status == 0)
         status = token_make(w, &token);
     member_request_finish(w, status, text, token);
-    if (token) {
-        mem_wipe(token, strlen(token));
-        mem_free(token);
-    }
+    identity_secret_free(token);
 }
 
 static void setting_propose(struct member_wait *w, const char *name, const char *value, proposal_cb cb)

@@ -156,8 +156,7 @@ static void answered(void *arg, int status, struct slice payload)
     member_request_finish(w, status == 0 && in.failed ? ERR_PROTOCOL : answer,
                           status ? "the leader did not respond" : text, token);
     mem_free(text);
-    mem_wipe(token, strlen(token));
-    mem_free(token);
+    identity_secret_free(token);
 }
 
 static void ask_leader(struct member_wait *w)

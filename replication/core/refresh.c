@@ -101,8 +101,7 @@ static int certificate_renew(struct replication *r, struct record k, struct err_
         rc = tell(r, "", both, 2, e);
     if (rc == 0)
         rc = identity_pair_renew(r->data_dir, &r->identity, pair, e);
-    mem_wipe(pair, strlen(pair));
-    mem_free(pair);
+    identity_secret_free(pair);
     if (rc != 0)
         return rc;
     r->renewal.has_begun = true;

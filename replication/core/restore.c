@@ -46,9 +46,7 @@ static int identity_make(const struct replication_restored *n, uint64_t id, stru
         .cluster_id = n->cluster_id, .node_id = id, .name = n->name, .pair = pair, .roster = &nobody, .keys = &keys};
     if (rc == 0)
         rc = identity_write(n->data_dir, &new, e);
-    if (pair)
-        mem_wipe(pair, strlen(pair));
-    mem_free(pair);
+    identity_secret_free(pair);
     mem_wipe(&keys, sizeof keys);
     return rc;
 }

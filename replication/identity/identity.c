@@ -5,7 +5,9 @@
  *   identity   text, last to be written (a node is a member when it is there):
  *              "merlion-identity 2", then "name value" lines, last "checksum" (XXH3 of all lines before it, hex). */
 #include "base/hash.h"
+#include "base/split.h"
 #include "replication/identity/internal.h"
+#include "replication/node_file.h"
 #include "replication/replication.h"
 #include "store/store.h"
 
@@ -83,14 +85,12 @@ static int identity_text_parse(const char *text, struct identity_file *f)
     if (given.n != 17 || given.p[16] != '\n' || !identity_hex_read(slice_first(given, 16), &sum) ||
         sum != checksum64(covered))
         return ERR_CORRUPT;
-    size_t end = slice_find(covered, '\n');
-    if (!slice_eq(slice_first(covered, end), slice_str(HEADING)))
+    if (!slice_eq(split_next(&covered, '\n'), slice_str(HEADING)))
         return ERR_VERSION;
-    for (struct slice rest = slice_from(covered, end + 1); rest.n; rest = slice_from(rest, end + 1)) {
-        end = slice_find(rest, '\n');
-        struct slice line = slice_first(rest, end);
-        size_t space = slice_find(line, ' ');
-        if (!line_take(f, slice_first(line, space), slice_from(line, space + 1)))
+    while (covered.n) {
+        struct slice value = split_next(&covered, '\n');
+        const struct slice key = split_next(&value, ' ');
+        if (!line_take(f, key, value))
             return ERR_CORRUPT;
     }
     bool whole = f->cluster_id && f->node_id && f->instance && f->name;
@@ -218,7 +218,7 @@ int identity_write(const char *data_dir, const struct identity_new *n, struct er
 
 /* ---- load ---- */
 
-static void secret_free(char *text)
+void identity_secret_free(char *text)
 {
     if (text)
         mem_wipe(text, strlen(text));
@@ -245,7 +245,7 @@ static int seal_load(int dir, struct seal **s_r, struct err_detail *e)
     if (rv == 0)
         *s_r = seal_new(&keys);
     mem_wipe(&keys, sizeof keys);
-    secret_free(text);
+    identity_secret_free(text);
     return rv;
 }
 
@@ -257,7 +257,7 @@ static int tls_load(int dir, struct link_identity *id, struct err_detail *e)
         rv = identity_pair_use(id->trust, pair, e);
     if (rv == 0)
         rv = identity_contexts_make(id->trust, &id->client, &id->server, e);
-    secret_free(pair);
+    identity_secret_free(pair);
     return rv;
 }
 
@@ -308,11 +308,7 @@ void identity_close(struct link_identity *id)
 
 int identity_pair_renew(const char *data_dir, struct link_identity *id, const char *pair, struct err_detail *e)
 {
-    int dir = identity_dir_open(data_dir, false, e);
-    if (dir < 0)
-        return dir;
-    int rv = identity_dir_write(dir, "pair.pem", slice_str(pair), e);
-    close(dir);
+    int rv = node_file_replace(data_dir, "pair.pem", slice_str(pair), e);
     return rv == 0 ? identity_pair_use(id->trust, pair, e) : rv;
 }
 
@@ -367,7 +363,7 @@ int replication_cluster_init(const char *data_dir, const char *name, struct err_
                              .keys = &keys};
     if (rv == 0)
         rv = identity_write(data_dir, &n, e);
-    secret_free(pair);
+    identity_secret_free(pair);
     mem_wipe(&keys, sizeof keys);
     return rv;
 }

@@ -22,6 +22,8 @@ struct link_identity {
 /* Loads DIR/node. ERR_NOTFOUND: no member yet. The SSL contexts are made here. */
 int identity_load(const char *data_dir, struct link_identity *id_r, struct err_detail *e);
 void identity_close(struct link_identity *id);
+/* Wipes and frees a string that holds a key or a join token. NULL is fine. */
+void identity_secret_free(char *text);
 /* This node made the cluster (init): with an empty Raft log it bootstraps Raft with itself as the only voter. */
 bool identity_is_first(const char *data_dir);
 /* The number of this start: now_ms, or one more than the last start's when the clock was set back. Kept in DIR/node
