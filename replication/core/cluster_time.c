@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/varint.h"
 #include "replication/core/clock_record.h"
 #include "replication/core/core.h"
 
@@ -29,31 +30,16 @@ int64_t cluster_time_middle(int64_t *ahead, unsigned n)
     return ahead[(n - 1) / 2];
 }
 
-/* One varint; false when it is cut short or too long. */
-static bool varint_read(struct slice *in, uint64_t *v_r)
-{
-    uint64_t v = 0;
-    for (unsigned i = 0; i < 10 && i < in->n; i++) {
-        v |= (uint64_t)(in->p[i] & 0x7f) << (7 * i);
-        if (in->p[i] < 0x80) {
-            *in = slice_from(*in, i + 1);
-            *v_r = v;
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Field 2 of merlion.Command, without unpacking the rest: the last one counts. */
 bool cluster_time_read(struct slice command, int64_t *time_r)
 {
     uint64_t tag, v = 0, time = 0;
     while (command.n) {
-        if (!varint_read(&command, &tag))
+        if (!varint_take(&command, &tag))
             return false;
         size_t skip = (tag & 7) == 1 ? 8 : (tag & 7) == 5 ? 4 : 0;
         if ((tag & 7) == 0 || (tag & 7) == 2) {
-            if (!varint_read(&command, &v))
+            if (!varint_take(&command, &v))
                 return false;
             skip = (tag & 7) == 2 ? v : 0;
             time = tag == (2 << 3 | 0) ? v : time;
@@ -137,7 +123,7 @@ bool cluster_time_now(struct replication *r, int64_t *now_r)
     if (r->c.clock_jump_s && r->clock_guard.known && llabs(clocks[n / 2] - trusted) < llabs(median - trusted))
         median = clocks[n / 2]; /* trusted time breaks the tie of an even number */
     *now_r = now + median;
-    return voters >= core_voters(r) / 2 + 1;
+    return voters >= core_majority(r);
 }
 
 /* A leader that has just started takes trusted time from a member that kept running, or else from the record. */

@@ -45,7 +45,7 @@ static int later_first(const void *a, const void *b)
 int64_t contact_majority(struct replication *r, int64_t now)
 {
     int64_t heard[REPLICATION_MEMBERS_MAX + 1];
-    unsigned n = 0, needed = core_voters(r) / 2 + 1;
+    unsigned n = 0, needed = core_majority(r);
     if (core_is_voter(r, r->identity.node_id))
         heard[n++] = now;
     for (unsigned i = 0; i < r->n_peers; i++)

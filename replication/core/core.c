@@ -231,7 +231,7 @@ static struct replication *replication_new(const struct replication_config *c, s
     proposals_init(r);
     reads_init(r);
     list_init(&r->zone_rule.barriers);
-    membership_init(r);
+    member_requests_init(r);
     return r;
 }
 
@@ -455,7 +455,7 @@ static void pending_cancel(struct replication *r)
     proposals_cancel(r);
     reads_cancel(r);
     zone_barriers_cancel(r);
-    membership_cancel(r);
+    membership_requests_cancel(r);
     status_cancel(r);
 }
 

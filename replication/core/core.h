@@ -589,6 +589,7 @@ void core_answer(struct replication *r, struct origin o, struct slice a, struct 
 void core_answer_status(struct replication *r, struct origin o, int status,
                         uint64_t index); /* {i32 status, u64 index} */
 unsigned core_voters(struct replication *r);
+unsigned core_majority(struct replication *r);   /* the fewest voters that make one */
 uint64_t core_voters_sum(struct replication *r); /* of their ids: others vote, another sum */
 bool core_is_voter(struct replication *r, uint64_t id);
 
@@ -692,15 +693,13 @@ bool lease_holds(struct replication *r);
 bool lease_read(struct replication *r);
 
 /* ---- membership.c ---- */
-void membership_init(struct replication *r);
 void membership_tick(struct replication *r, int64_t now);
 void membership_leads(struct replication *r);     /* leader, of a new term */
 void membership_poll_soon(struct replication *r); /* somebody may wait to be told the cluster's clock */
 void membership_decided(struct replication *r);   /* a decision of ours is in the log: the next one waits to see it */
 void membership_lost(struct replication *r);      /* no longer leader */
 bool membership_changes(const struct replication *r); /* Raft's configuration is being changed */
-void membership_cancel(struct replication *r);
-bool membership_known(struct replication *r); /* leads, and its state has every earlier change of members */
+bool membership_known(struct replication *r);         /* leads, and its state has every earlier change of members */
 /* Gives leadership to `to`; wait (may be NULL) is handed to member_transferred at the end. */
 int membership_transfer(struct replication *r, uint64_t to, struct list *wait);
 uint64_t membership_best_heir(struct replication *r);

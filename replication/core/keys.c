@@ -127,18 +127,9 @@ static void named(struct replication *r, void *arg, int status, struct slice res
 static void name(struct replication *r)
 {
     char value[64];
-    Merlion__Setting s = MERLION__SETTING__INIT, *all[1] = {&s};
-    Merlion__Settings set = MERLION__SETTINGS__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
-    s.name = (char *)(uintptr_t) "seal.key";
-    s.value.len = (size_t)snprintf(value, sizeof value, "%" PRIu32 " %" PRId64, r->keys.number, r->keys.made_ms);
-    s.value.data = (uint8_t *)value;
-    set.n_set = 1;
-    set.set = all;
-    c.op_case = MERLION__COMMAND__OP_SETTINGS;
-    c.settings = &set;
+    snprintf(value, sizeof value, "%" PRIu32 " %" PRId64, r->keys.number, r->keys.made_ms);
     r->keys.proposing = true;
-    membership_propose(r, &c, 0, named, NULL);
+    membership_setting_propose(r, "seal.key", value, 0, named, NULL);
 }
 
 /* One that was made before the last `cluster renew` may have been told to who was removed since. */

@@ -25,11 +25,6 @@ enum {
     CAUGHT_UP_ENTRIES = 512
 };
 
-void membership_init(struct replication *r)
-{
-    member_requests_init(r);
-}
-
 /* The role that an operator pinned with a setting; -1: none. */
 int membership_role_pinned(struct store_view *v, uint64_t id)
 {
@@ -542,9 +537,4 @@ void membership_lost(struct replication *r)
     struct membership *m = &r->membership;
     m->step = CHANGE_IDLE; /* libraft's callbacks for what was under way are ignored by that */
     m->retry_ms = clock_steady_ms() + RETRY_AFTER_MS;
-}
-
-void membership_cancel(struct replication *r)
-{
-    membership_requests_cancel(r);
 }

@@ -40,6 +40,11 @@ unsigned core_voters(struct replication *r)
     return n;
 }
 
+unsigned core_majority(struct replication *r)
+{
+    return core_voters(r) / 2 + 1;
+}
+
 uint64_t core_voters_sum(struct replication *r)
 {
     uint64_t sum = 0;

@@ -192,11 +192,6 @@ static bool round_is_due(struct replication *r)
 
 /* ---- leader ---- */
 
-static unsigned majority(struct replication *r)
-{
-    return core_voters(r) / 2 + 1;
-}
-
 /* Was that member in this leader's term at some moment after the read began? */
 static bool confirms(struct replication *r, uint64_t id, const struct read_wait *w, uint64_t round)
 {
@@ -215,7 +210,7 @@ static bool is_confirmed(struct replication *r, const struct read_wait *w, uint6
     unsigned votes = 0;
     for (unsigned i = 0; i < c->n; i++)
         votes += c->servers[i].role == RAFT_VOTER && confirms(r, c->servers[i].id, w, round);
-    return votes >= majority(r);
+    return votes >= core_majority(r);
 }
 
 /* With up to three voters, the reads of a voter need no round. */
@@ -243,7 +238,7 @@ static void asked_confirm(struct replication *r, uint64_t up_to_round)
 
 static void promise_count(struct replication *r)
 {
-    if (++r->reads.promises >= majority(r))
+    if (++r->reads.promises >= core_majority(r))
         lease_begin(r, r->reads.lease_ms);
 }
 
@@ -290,7 +285,7 @@ static void round_start(struct replication *r, int64_t now)
         s->promises = 0;
         promise_count(r); /* its own */
     }
-    if (majority(r) == 1) /* no answer will come */
+    if (core_majority(r) == 1) /* no answer will come */
         asked_confirm(r, s->round);
 }
 

@@ -101,11 +101,6 @@ static bool link_is_bad(struct replication *r, const struct peer *p, int64_t now
     return slow_link_is_slow(p, now) || slow_body_link_is_stalled(r, p, now);
 }
 
-static unsigned majority(struct replication *r)
-{
-    return core_voters(r) / 2 + 1;
-}
-
 /* Links that are down, and not slow, are the business of Raft and of the quorum timeout. */
 static bool links_judge(struct replication *r, int64_t now)
 {
@@ -123,7 +118,7 @@ static bool links_judge(struct replication *r, int64_t now)
     bool leader_bad = leader && link_is_bad(r, leader, now);
     if (!leader_bad || s->leader_link_ms == 0)
         s->leader_link_ms = leader_bad ? now : 0;
-    bool cut_off = bad >= majority(r) && s->good_links + core_is_voter(r, r->identity.node_id) < majority(r);
+    bool cut_off = bad >= core_majority(r) && s->good_links + core_is_voter(r, r->identity.node_id) < core_majority(r);
     return cut_off || (leader_bad && now - s->leader_link_ms >= LEADER_LINK_MS);
 }
 
@@ -159,7 +154,7 @@ static bool is_slower(struct replication *r, enum slow_cause cause, int64_t own_
         int64_t theirs = cause == SLOW_DISK ? p->health.report.disk_ms : p->health.report.cpu_ms;
         faster += p->role == RAFT_VOTER && report_is_fresh(p, now) && theirs * TIMES_SLOWER <= own;
     }
-    return own >= (cause == SLOW_DISK ? DISK_FLOOR_MS : CPU_FLOOR_MS) && faster >= majority(r);
+    return own >= (cause == SLOW_DISK ? DISK_FLOOR_MS : CPU_FLOOR_MS) && faster >= core_majority(r);
 }
 
 static enum slow_cause cause_find(struct replication *r, int64_t now)

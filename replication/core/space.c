@@ -69,7 +69,7 @@ static bool majority_lacks(struct replication *r, bool near)
         with += !lacks;
         without += lacks;
     }
-    unsigned majority = core_voters(r) / 2 + 1;
+    unsigned majority = core_majority(r);
     return with < majority && with + without >= majority;
 }
 
