@@ -3,6 +3,7 @@
 #include "replication/core/core.h"
 #include "replication/core/membership.h"
 #include "store/clock_gap.h"
+#include "store/setting_read.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,12 +15,6 @@
 
 enum { RECORD_EVERY_MS = 10 * 60 * 1000 };
 
-static struct slice value_of(struct store_view *v, const char *name)
-{
-    struct slice value;
-    return store_setting_get(v, slice_str(name), &value) == 0 ? value : SLICE_LITERAL("");
-}
-
 static int64_t number_of(struct slice text)
 {
     uint64_t n;
@@ -29,9 +24,9 @@ static int64_t number_of(struct slice text)
 /* A recovery or restore voids the record, because the age of a backup is no clock jump. */
 static int64_t trusted_get(struct store_view *v)
 {
-    struct slice text = value_of(v, TRUSTED_SETTING);
+    struct slice text = store_setting_text(v, TRUSTED_SETTING);
     const int64_t trusted_ms = number_of(slice_word(&text));
-    return number_of(slice_word(&text)) == number_of(value_of(v, RENEWED_SETTING)) ? trusted_ms : 0;
+    return number_of(slice_word(&text)) == number_of(store_setting_text(v, RENEWED_SETTING)) ? trusted_ms : 0;
 }
 
 /* Trusted time must not resume before what has been stamped since the record. */
@@ -48,7 +43,8 @@ struct clock_record clock_record_read(struct replication *r)
     struct store_view *v;
     if (store_view_open(r->store, &v) != 0)
         return (struct clock_record){0};
-    const struct clock_record record = {last_trusted_get(r, v), number_of(value_of(v, CLOCK_CONFIRMED_SETTING))};
+    const struct clock_record record = {last_trusted_get(r, v),
+                                        number_of(store_setting_text(v, CLOCK_CONFIRMED_SETTING))};
     store_view_close(&v);
     return record;
 }
@@ -74,7 +70,8 @@ static bool trusted_update(struct replication *r, struct store_view *v)
     const int64_t now_ms = replication_trusted_ms(r);
     if (llabs(now_ms - trusted_get(v)) < RECORD_EVERY_MS)
         return false;
-    (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64, now_ms, number_of(value_of(v, RENEWED_SETTING)));
+    (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64, now_ms,
+                   number_of(store_setting_text(v, RENEWED_SETTING)));
     membership_record(r, TRUSTED_SETTING, text);
     return true;
 }

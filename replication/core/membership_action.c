@@ -3,6 +3,7 @@
 #include "replication/core/membership.h"
 
 #include "store/command.pb-c.h"
+#include "store/setting_read.h"
 
 enum { TEXT_MAX = 511, INVITE_MS = 24 * 3600 * 1000, TRANSFERS_MAX = 4 };
 
@@ -210,15 +211,12 @@ static bool search_one(void *arg, const struct store_member *m)
 /* An id is never used again, not even of a removed member: Raft knows voters by it. */
 static uint64_t id_last(struct member_wait *w, struct store_view *v, const struct search *s)
 {
-    uint64_t last = s->id_max, noted = 0;
-    struct slice value;
+    uint64_t last = s->id_max;
     for (unsigned i = 0; i < w->r->raft.configuration.n; i++)
         if (w->r->raft.configuration.servers[i].id > last)
             last = w->r->raft.configuration.servers[i].id;
-    if (store_setting_get(v, SLICE_LITERAL("member.last"), &value) == 0 &&
-        slice_u64(value, UINT64_MAX / 2, &noted) == 0 && noted > last)
-        last = noted;
-    return last;
+    const uint64_t noted = store_setting_u64(v, "member.last", UINT64_MAX / 2);
+    return noted > last ? noted : last;
 }
 
 /* Also somebody invited who never came, by a request whose answer was lost: who asks must learn its name. */

@@ -6,6 +6,8 @@
  * certificate for a moment; the links that are there go on until the old one is gone. */
 #include "replication/core/core.h"
 
+#include "store/setting_read.h"
+
 #include <semaphore.h>
 
 enum { CERTIFICATE_DAYS = 30, SETTLE_MS = 2000 };
@@ -58,11 +60,7 @@ struct record {
 /* The time of the last `cluster renew`; 0 if there was none. */
 static int64_t renew_ms_get(struct store_view *v)
 {
-    struct slice value;
-    uint64_t since;
-    bool is_set =
-        store_setting_get(v, SLICE_LITERAL("member.renew"), &value) == 0 && slice_u64(value, INT64_MAX, &since) == 0;
-    return is_set ? (int64_t)since : 0;
+    return (int64_t)store_setting_u64(v, "member.renew", INT64_MAX);
 }
 
 /* The record's time is that of a renewal's last step. The key was on disk seconds earlier, so it does not satisfy a

@@ -4,6 +4,7 @@
 #include "replication/core/new_log.h"
 
 #include "base/clock.h"
+#include "store/setting_read.h"
 
 #include <string.h>
 
@@ -19,14 +20,12 @@ static bool highest(void *arg, const struct store_member *m)
 static int id_next(struct store *s, uint64_t *id_r, struct err_detail *e)
 {
     struct store_view *v;
-    struct slice value;
-    uint64_t last = 0, noted = 0;
+    uint64_t last = 0;
     int rc = store_view_open(s, &v);
     if (rc)
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_member_each(v, highest, &last);
-    if (store_setting_get(v, SLICE_LITERAL("member.last"), &value) == 0)
-        slice_u64(value, UINT64_MAX / 2, &noted);
+    const uint64_t noted = store_setting_u64(v, "member.last", UINT64_MAX / 2);
     store_view_close(&v);
     *id_r = (noted > last ? noted : last) + 1;
     return 0;

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "store/safe_defaults.h"
+#include "store/setting_read.h"
 
 #define DEGRADED_SETTING "member.degraded"
 #define INDEX_SETTING "member.zone_index"
@@ -46,28 +47,21 @@ static void away_set(struct replication *r, bool away)
     atomic_store(&z->refuses, away && zone_rule_is_enforced(r));
 }
 
-static uint64_t number_get(struct store_view *v, const char *name, uint64_t max)
-{
-    struct slice value;
-    uint64_t n;
-    return store_setting_get(v, slice_str(name), &value) == 0 && slice_u64(value, max, &n) == 0 ? n : 0;
-}
-
 void zone_rule_load(struct replication *r, struct store_view *v)
 {
     struct zone_rule *z = &r->zone_rule;
-    const uint64_t chosen = number_get(v, ZONES_SETTING, UINT8_MAX); /* 0: auto */
-    z->two_zones_recorded = number_get(v, LAYOUT_SETTING, 1) != 0;
+    const uint64_t chosen = store_setting_u64(v, ZONES_SETTING, UINT8_MAX); /* 0: auto */
+    z->two_zones_recorded = store_setting_u64(v, LAYOUT_SETTING, 1) != 0;
     z->two_zones = zone_layout_is_two(r, v, z->two_zones_recorded);
     z->wanted = chosen ? chosen >= 2 : z->two_zones && store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
-    z->degrade_after_ms = (int64_t)number_get(v, ZONES_DEGRADE_SETTING, ZONES_DEGRADE_MAX_S) * 1000;
-    z->degraded_recorded = number_get(v, DEGRADED_SETTING, 1) != 0;
+    z->degrade_after_ms = (int64_t)store_setting_u64(v, ZONES_DEGRADE_SETTING, ZONES_DEGRADE_MAX_S) * 1000;
+    z->degraded_recorded = store_setting_u64(v, DEGRADED_SETTING, 1) != 0;
     bool degraded = z->wanted && z->degrade_after_ms != 0 && z->degraded_recorded;
     if (degraded != z->degraded)
         log_event(degraded ? LOG_ERROR : LOG_INFO,
                   degraded ? "writes are acknowledged in one zone" : "degraded acknowledgement has ended");
     z->degraded = degraded;
-    zone_rule_index_told(r, number_get(v, INDEX_SETTING, store_view_index(v)));
+    zone_rule_index_told(r, store_setting_u64(v, INDEX_SETTING, store_view_index(v)));
     away_set(r, z->away);
 }
 
@@ -213,11 +207,8 @@ void zone_rule_tick(struct replication *r, int64_t now)
 static bool zone_record(struct replication *r, struct store_view *v, uint64_t id, const char *zone)
 {
     char name[64];
-    struct slice recorded;
     snprintf(name, sizeof name, MEMBER_ZONE_SETTING, (unsigned long long)id);
-    if (store_setting_get(v, slice_str(name), &recorded) != 0)
-        recorded = (struct slice){NULL, 0};
-    if (slice_eq(recorded, slice_str(zone)))
+    if (slice_eq(store_setting_text(v, name), slice_str(zone)))
         return false;
     membership_record(r, name, zone);
     return true;
@@ -226,12 +217,10 @@ static bool zone_record(struct replication *r, struct store_view *v, uint64_t id
 void zone_rule_recall(struct replication *r, struct store_view *v, struct peer *p)
 {
     char name[64];
-    struct slice zone;
     snprintf(name, sizeof name, MEMBER_ZONE_SETTING, (unsigned long long)p->id);
     if (core_is_leader(r) && p->status.known)
         return;
-    if (store_setting_get(v, slice_str(name), &zone) != 0)
-        zone = (struct slice){NULL, 0};
+    const struct slice zone = store_setting_text(v, name);
     snprintf(p->status.zone, sizeof p->status.zone, "%.*s", (int)zone.n, zone.n ? (const char *)zone.p : "");
 }
 

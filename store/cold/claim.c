@@ -15,6 +15,7 @@
 #include "store/cold/internal.h"
 
 #include "base/log.h"
+#include "store/setting_read.h"
 
 #include <stdio.h>
 
@@ -34,12 +35,6 @@ static int64_t field_take(struct slice *text)
 {
     uint64_t n;
     return slice_u64(slice_word(text), INT64_MAX, &n) == 0 ? (int64_t)n : 0;
-}
-
-static struct slice setting_get(struct store_view *v, const char *name)
-{
-    struct slice text;
-    return store_setting_get(v, slice_str(name), &text) == 0 ? text : SLICE_LITERAL("");
 }
 
 /* Without fields, it removes the setting. */
@@ -83,8 +78,8 @@ static bool id_take(void *arg, const struct store_pack *p)
 
 void sharing_read(struct store_view *v, const struct store_tiering *t, struct sharing *s_r)
 {
-    struct slice watch = setting_get(v, WATCH_SETTING);
-    struct slice claim = setting_get(v, CLAIM_SETTING);
+    struct slice watch = store_setting_text(v, WATCH_SETTING);
+    struct slice claim = store_setting_text(v, CLAIM_SETTING);
     uint64_t oldest = UINT64_MAX;
     s_r->watch.digest = field_take(&watch);
     s_r->watch.life_ms = field_take(&watch);

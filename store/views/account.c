@@ -4,6 +4,7 @@
 #include "store/hidden.h"
 #include "store/pair_route.h"
 #include "store/removed_users.h"
+#include "store/setting_read.h"
 #include "store/tables/text.h"
 #include "store/user_addresses.h"
 #include "store/views/address.h"
@@ -293,9 +294,7 @@ int store_setting_get(struct store_view *v, struct slice name, struct slice *val
 
 uint64_t store_stopped_users(struct store_view *v)
 {
-    struct slice value;
-    uint64_t n;
-    return store_setting_get(v, SLICE_LITERAL(STOPPED_USERS), &value) || slice_u64(value, UINT64_MAX, &n) ? 0 : n;
+    return store_setting_u64(v, STOPPED_USERS, UINT64_MAX);
 }
 
 void store_setting_each(struct store_view *v, struct slice prefix,
