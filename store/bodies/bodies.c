@@ -438,15 +438,6 @@ int blob_keep(struct blob_log *b, const struct body_hash *hash, int64_t until_ms
 
 /* ---- missing ---- */
 
-static bool row_miss(void *arg, struct blob_row *row)
-{
-    (void)arg;
-    if (row->place.segment || row->missing)
-        return false;
-    row->missing = true;
-    return true;
-}
-
 static bool row_drop(void *arg, struct blob_row *row)
 {
     (void)arg;
@@ -457,7 +448,7 @@ static bool row_drop(void *arg, struct blob_row *row)
 
 void blob_missing_add(struct blob_log *b, const struct body_hash *hash)
 {
-    if (index_update(&b->index, hash, row_miss, NULL))
+    if (index_update(&b->index, hash, index_row_miss, NULL))
         atomic_store(&b->index.recheck, true);
 }
 

@@ -4,6 +4,7 @@
 #include "store/bodies/internal.h"
 
 #include "base/log.h"
+#include "base/order.h"
 #include "store/compaction.h"
 
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 enum { PLACES_CHUNK = 512, MOVE_CHUNK = 64, MOVE_BYTES = 8 << 20, WRONG_GUESSES_MAX = 2, GUESSES_MAX = 16 };
 
 struct segment_use {
-    uint32_t number;
+    uint32_t number; /* first, for order_u32 */
     uint64_t live, size;
     uint64_t dead;  /* of the rows that were counted */
     int64_t excess; /* in a sample: positive if the share of garbage is above the threshold */
@@ -55,15 +56,7 @@ static uint64_t live_limit(const struct collector *c, uint64_t size)
 
 static struct segment_use *use_of(struct segment_use *use, size_t n, uint32_t number)
 {
-    size_t from = 0, to = n;
-    while (from < to) {
-        size_t mid = from + (to - from) / 2;
-        if (use[mid].number < number)
-            from = mid + 1;
-        else
-            to = mid;
-    }
-    return from < n && use[from].number == number ? &use[from] : NULL;
+    return n ? bsearch(&number, use, n, sizeof *use, order_u32) : NULL;
 }
 
 /* Calls each for all rows that LMDB has. A read transaction never lasts longer than a chunk. */

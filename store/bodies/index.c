@@ -95,6 +95,15 @@ static void kick(struct blob_index *x)
     pthread_mutex_unlock(&x->wait_lock);
 }
 
+bool index_row_miss(void *arg, struct blob_row *row)
+{
+    (void)arg;
+    if (row->place.segment || row->missing)
+        return false;
+    row->missing = true;
+    return true;
+}
+
 int index_update(struct blob_index *x, const struct body_hash *hash, bool (*change)(void *arg, struct blob_row *row),
                  void *arg)
 {

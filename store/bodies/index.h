@@ -67,6 +67,8 @@ int index_get(struct blob_index *x, const struct body_hash *hash, struct blob_ro
  * whether it changed it. Any thread. */
 int index_update(struct blob_index *x, const struct body_hash *hash, bool (*change)(void *arg, struct blob_row *row),
                  void *arg);
+/* A change for index_update: marks the body as missing, unless it has a place. */
+bool index_row_miss(void *arg, struct blob_row *row);
 /* All before it has been given to index_update. */
 void index_position_set(struct blob_index *x, uint32_t segment, uint64_t offset);
 void index_lone_set(struct blob_index *x, uint32_t lone);

@@ -31,15 +31,6 @@ static bool row_place(void *arg, struct blob_row *row)
     return true;
 }
 
-static bool row_missing(void *arg, struct blob_row *row)
-{
-    (void)arg;
-    if (row->place.segment || row->missing)
-        return false;
-    row->missing = true;
-    return true;
-}
-
 static int pending_note(struct blob_log *b, uint32_t segment, struct pending *p)
 {
     int err = 0;
@@ -48,7 +39,7 @@ static int pending_note(struct blob_log *b, uint32_t segment, struct pending *p)
         hex_encode(slice_make(p->hash[i].b, BODY_HASH_SIZE), name);
         log_event(LOG_ERROR, "body damaged", LOG_S("hash", name), LOG_U("segment", segment),
                   LOG_U("offset", p->offset[i]));
-        err = index_update(&b->index, &p->hash[i], row_missing, NULL);
+        err = index_update(&b->index, &p->hash[i], index_row_miss, NULL);
     }
     if (p->gaps) {
         log_event(LOG_ERROR, "segment damaged, names of bodies lost", LOG_U("segment", segment),

@@ -34,6 +34,8 @@ struct pages_check {
     uint64_t txn;
     bool partial; /* only the meta pages, and the first thousand pages of the trees */
 };
+/* pages_check.table for the metadata store: the number is an enum tree (store/tables/place.h). */
+int pages_state_table(void *arg, struct slice name);
 
 /* 0; ERR_CORRUPT with what and where in e; ERR_CANCELED; ERR_STALE (live: the snapshot's meta page was written over
  * before it was read: take a new one); ERR_IO when it cannot be told. A read that keeps failing with EIO is damage. Any

@@ -17,15 +17,6 @@ struct found {
     struct buf cold;       /* email ids */
 };
 
-static int tree_of(void *arg, struct slice name)
-{
-    (void)arg;
-    for (unsigned t = 0; t < TREE_N; t++)
-        if (tree_name(t) && slice_eq(name, slice_str(tree_name(t))))
-            return (int)t;
-    return -1;
-}
-
 static bool reference_collect(void *arg, unsigned reader, int tree, struct slice placed, struct slice value)
 {
     struct found *found = (struct found *)arg + reader;
@@ -76,7 +67,7 @@ static uint64_t *cold_gather(const struct found *parts, size_t *n_r)
 int references_read(const char *data_dir, bool live, struct buf *hashes, struct err_detail *e)
 {
     struct found parts[PAGES_READERS_MAX] = {0};
-    struct pages_check c = {.arg = parts, .table = tree_of, .record = reference_collect};
+    struct pages_check c = {.arg = parts, .table = pages_state_table, .record = reference_collect};
     if (!store_files_has(data_dir, "state"))
         return 0;
     char *path = store_files_path(data_dir, "state");

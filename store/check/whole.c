@@ -14,7 +14,7 @@ struct whole {
     struct position_record position; /* there is one, and who reads it writes here */
 };
 
-static int tree_of(void *arg, struct slice name)
+int pages_state_table(void *arg, struct slice name)
 {
     (void)arg;
     for (unsigned t = 0; t < TREE_N; t++)
@@ -40,7 +40,7 @@ static bool record_seen(void *arg, unsigned reader, int tree, struct slice place
 
 static struct pages_check check_of(struct whole *w, const struct store_watch *watch)
 {
-    return (struct pages_check){.arg = w, .table = tree_of, .record = record_seen, .watch = watch};
+    return (struct pages_check){.arg = w, .table = pages_state_table, .record = record_seen, .watch = watch};
 }
 
 static int digest_check(struct whole *w, bool partial, int rc, struct err_detail *e)

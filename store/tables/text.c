@@ -1,5 +1,6 @@
 #include "store/tables/text.h"
 
+#include "base/text.h"
 #include "base/utf8.h"
 #include "store/tables/schema.h"
 
@@ -37,11 +38,6 @@ struct slice ascii_lower(struct arena *a, struct slice in)
     return slice_make(p, in.n);
 }
 
-static bool contains(const char *set, uint8_t c)
-{
-    return c && strchr(set, c);
-}
-
 static bool label_valid(struct slice label)
 {
     if (label.n == 0 || label.n > LABEL_MAX || label.p[0] == '-' || label.p[label.n - 1] == '-')
@@ -75,7 +71,7 @@ static bool local_valid(struct slice s)
     if (s.n == 0 || s.n > LOCAL_MAX || !text_valid(s) || s.p[0] == '.' || s.p[s.n - 1] == '.')
         return false;
     for (size_t i = 0; i < s.n; i++)
-        if (contains(" \"(),:;<>@[\\]", s.p[i]) || (i > 0 && s.p[i] == '.' && s.p[i - 1] == '.'))
+        if (slice_has(SLICE_LITERAL(" \"(),:;<>@[\\]"), s.p[i]) || (i > 0 && s.p[i] == '.' && s.p[i - 1] == '.'))
             return false;
     return true;
 }
@@ -101,7 +97,7 @@ bool keyword_check(struct slice name)
     if (name.n == 0 || name.n > KEYWORD_BYTES_MAX)
         return false;
     for (size_t i = 0; i < name.n; i++)
-        if (name.p[i] <= ' ' || name.p[i] >= 0x7f || contains("(){%*\"\\]", name.p[i]))
+        if (name.p[i] <= ' ' || name.p[i] >= 0x7f || slice_has(SLICE_LITERAL("(){%*\"\\]"), name.p[i]))
             return false;
     return true;
 }

@@ -61,12 +61,6 @@ static void position_set(struct store_forward_search *search, struct slice key)
         memcpy(search->key, key.p, search->key_n);
 }
 
-static bool is_before(struct slice a, struct slice b)
-{
-    int order = memcmp(a.p, b.p, a.n < b.n ? a.n : b.n);
-    return order < 0 || (order == 0 && a.n < b.n);
-}
-
 void store_dead_targets_search(struct store_view *v, struct store_forward_search *search, unsigned steps,
                                bool (*each)(void *arg, struct slice alias, unsigned live, unsigned dead), void *arg)
 {
@@ -79,7 +73,7 @@ void store_dead_targets_search(struct store_view *v, struct store_forward_search
     bool found = false;
     for (int wrapped = 0; wrapped < 2 && w.used < steps; wrapped++) {
         bool has = cursor_seek(c, wrapped ? slice_make(NULL, 0) : start, &key, &value);
-        for (; has && w.used < steps && (!wrapped || is_before(key, start)); has = cursor_next(c, &key, &value)) {
+        for (; has && w.used < steps && (!wrapped || slice_cmp(key, start) < 0); has = cursor_next(c, &key, &value)) {
             w.used++;
             if (is_finding(&w, key, value) && !found) {
                 found = true;

@@ -58,7 +58,7 @@ bool view_parts_load(struct store_view *v, uint64_t mailbox)
     return v->access.rights & STORE_RIGHT_READ;
 }
 
-static int mailbox_read(struct store_view *v, uint64_t id, struct store_mailbox *m_r)
+int store_mailbox_get(struct store_view *v, uint64_t id, struct store_mailbox *m_r)
 {
     struct key k;
     struct slice value;
@@ -114,11 +114,6 @@ void store_uidl_each(struct store_view *v, uint64_t mailbox, uint32_t first, uin
     view_cursor_close(c);
 }
 
-int store_mailbox_get(struct store_view *v, uint64_t id, struct store_mailbox *m_r)
-{
-    return mailbox_read(v, id, m_r);
-}
-
 int store_mailbox_find(struct store_view *v, uint64_t account, struct slice name, struct store_mailbox *m_r)
 {
     struct key k;
@@ -129,14 +124,14 @@ int store_mailbox_find(struct store_view *v, uint64_t account, struct slice name
         memcpy(k.b + 8, inbox.p, inbox.n);
     if (!view_get(v, TABLE_NAME, key, &value) || !view_whole(v, TABLE_NAME, record_name_read(value, &r)) || !r.mailbox)
         return ERR_NOTFOUND;
-    return mailbox_read(v, r.mailbox, m_r);
+    return store_mailbox_get(v, r.mailbox, m_r);
 }
 
 /* What a name record stands for: a mailbox, or only a subscription. */
 static bool name_resolve(struct store_view *v, uint64_t account, const struct name_record *r, struct store_mailbox *m_r)
 {
     if (r->mailbox)
-        return mailbox_read(v, r->mailbox, m_r) == 0;
+        return store_mailbox_get(v, r->mailbox, m_r) == 0;
     *m_r = (struct store_mailbox){.account = account, .name = r->name, .subscribed = r->subscribed};
     m_r->has_children = children_exist(v, account, r->name);
     return true;

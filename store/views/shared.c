@@ -271,9 +271,7 @@ static void account_collect(struct listing *l, uint64_t account, const struct sh
 static int name_order(const void *x, const void *y)
 {
     const struct visible *a = x, *b = y;
-    size_t n = a->name.n < b->name.n ? a->name.n : b->name.n;
-    int order = memcmp(a->name.p, b->name.p, n);
-    return order ? order : (a->name.n > b->name.n) - (a->name.n < b->name.n);
+    return slice_cmp(a->name, b->name);
 }
 
 /* The first name from name + "/" on is the first child, if there is any. */
