@@ -1,4 +1,5 @@
 /* CATENATE (RFC 4469): pieces of messages that are here go into new ones, a portion at a time, as the backend takes them. */
+#include "base/arena_take.h"
 #include "base/percent.h"
 #include "protocol/body.h"
 #include "protocol/imap/incoming.h"
@@ -92,9 +93,7 @@ static struct slice full_name(struct imap *im, const struct imap_url *u, const s
     struct buf name = {0};
     buf_append_slice(&name, slice_first(selected->name, n));
     buf_append_slice(&name, u->mailbox);
-    struct slice copy = arena_copy(&im->arena, buf_slice(&name));
-    buf_close(&name);
-    return copy;
+    return arena_take(&im->arena, &name);
 }
 
 static int find(struct imap *im, struct backend_view *v, const struct imap_url *u, struct message_info *m,

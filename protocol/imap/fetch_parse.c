@@ -1,6 +1,7 @@
 /* fetch-att of RFC 9051 section 9, RFC 3501's RFC822 items, modifiers of RFC 7162, and what OBJECTID adds. */
 #include "protocol/imap/fetch.h"
 
+#include "base/arena_take.h"
 #include "protocol/mime/text.h"
 
 #include <stdlib.h>
@@ -125,9 +126,7 @@ static struct slice item_name(struct arena *arena, const char *base, const struc
     buf_append_str(&b, item->field_n ? ")]" : "]");
     if (item->partial && item->kind != FETCH_BINARY_SIZE)
         buf_printf(&b, "<%llu>", (unsigned long long)item->from);
-    struct slice name = arena_copy(arena, buf_slice(&b));
-    buf_close(&b);
-    return name;
+    return arena_take(arena, &b);
 }
 
 /* What begins with a bracket: BODY[…], BODY.PEEK[…], BINARY…[…]. 1: taken, 0: something else, -1: malformed. */
@@ -166,8 +165,7 @@ bool fetch_section_parse(struct arena *arena, struct slice text, struct fetch_it
     struct buf b = {0};
     buf_append_slice(&b, text);
     buf_append_byte(&b, ']');
-    struct imap_args a = {.in = arena_copy(arena, buf_slice(&b)), .arena = arena};
-    buf_close(&b);
+    struct imap_args a = {.in = arena_take(arena, &b), .arena = arena};
     *item_r = (struct fetch_item){.kind = FETCH_SECTION};
     if (!take_path(&a, item_r) || !take_section_text(&a, item_r) || !imap_args_char(&a, ']') || !imap_args_end(&a))
         return false;

@@ -1,5 +1,6 @@
 #include "protocol/mime/build.h"
 
+#include "base/arena_take.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
 
@@ -79,8 +80,7 @@ static void envelope_encode(struct mime_content *c)
     }
     mime_put_optional(&out, c->text[TEXT_IN_REPLY_TO]);
     mime_put_optional(&out, c->text[TEXT_MESSAGE_ID]);
-    node_of(c)->envelope = arena_copy(&c->b->arena, buf_slice(&out));
-    buf_close(&out);
+    node_of(c)->envelope = arena_take(&c->b->arena, &out);
 }
 
 static void references_read(struct mime_content *c, struct slice value)
@@ -108,8 +108,7 @@ static void threads_encode(struct mime_content *c)
         buf_put_u64(&out, ids->own);
     for (unsigned i = 0; i < ids->n; i++)
         buf_put_u64(&out, ids->references[i]);
-    c->b->threads = arena_copy(&c->b->arena, buf_slice(&out));
-    buf_close(&out);
+    c->b->threads = arena_take(&c->b->arena, &out);
 }
 
 /* ---- content ---- */
@@ -126,9 +125,7 @@ static struct slice params_encode(struct mime_builder *b, const struct mime_valu
         mime_put_string(&out, p->value);
         ++*n_r;
     }
-    struct slice s = arena_copy(&b->arena, buf_slice(&out));
-    buf_close(&out);
-    return s;
+    return arena_take(&b->arena, &out);
 }
 
 void mime_content_reset(struct mime_node *node, const char *type, const char *subtype)
@@ -229,8 +226,7 @@ static void language_read(struct mime_content *c, struct slice value)
         mime_put_string(&out, tags[i]);
         node_of(c)->language_n++;
     }
-    node_of(c)->languages = arena_copy(&c->b->arena, buf_slice(&out));
-    buf_close(&out);
+    node_of(c)->languages = arena_take(&c->b->arena, &out);
 }
 
 enum { NAME_ID, NAME_DESCRIPTION, NAME_MD5, NAME_LOCATION };

@@ -1,6 +1,7 @@
 /* Stand-in summaries, in the layout of record.h. Any thread. */
 #include "protocol/mime/opaque.h"
 
+#include "base/arena_take.h"
 #include "base/crash.h"
 #include "protocol/mime/record.h"
 #include "protocol/mime/summary.h"
@@ -39,9 +40,7 @@ struct slice mime_opaque_summary(struct arena *a, uint64_t size, struct slice me
     mime_put_number(&b, 1);
     mime_put_string(&b, SLICE_LITERAL("name"));
     mime_put_string(&b, SLICE_LITERAL("message.eml"));
-    struct slice summary = arena_copy(a, buf_slice(&b));
-    buf_close(&b);
-    return summary;
+    return arena_take(a, &b);
 }
 
 /* Text that needs no decoding. */

@@ -1,6 +1,7 @@
 /* The record of a removed alias's references (store/dormant.h). Pure. */
 #include "store/dormant.h"
 
+#include "base/arena_take.h"
 #include "base/hash.h"
 #include "store/tables/address_history_schema.h"
 #include "store/tables/removal_schema.h"
@@ -50,9 +51,7 @@ static struct slice name_read(struct arena *a, struct reader *in, struct slice d
     buf_append_slice(&name, read_bytes(in, KEY_MAX));
     if (domain_offset(buf_slice(&name)) == buf_len(&name))
         buf_append_slice(&name, domain);
-    struct slice copy = arena_copy(a, buf_slice(&name));
-    buf_close(&name);
-    return copy;
+    return arena_take(a, &name);
 }
 
 void dormant_reference_write(struct buf *b, struct dormant_reference r, struct slice domain)
@@ -109,9 +108,7 @@ struct slice dormant_keys(struct table_reader t, struct arena *a, struct slice a
         if (!account || is_alias)
             buf_put_u64(&keys, checksum64(target) | UINT64_C(1) << 63);
     }
-    struct slice copy = arena_copy(a, buf_slice(&keys));
-    buf_close(&keys);
-    return copy;
+    return arena_take(a, &keys);
 }
 
 bool dormant_keys_meet(struct slice a, struct slice b)

@@ -1,6 +1,8 @@
 /* The stored form of a scheduling job. Pure. */
 #include "store/schedule_job.h"
 
+#include "base/arena_take.h"
+
 enum { VERSION = 1, MAIL_FORCED = 1, MAIL_OUTSIDE = 2, MAIL_MARKED = 4, MAIL_FROM_COPY = 8, MAIL_NOTICE = 16 };
 
 struct slice schedule_job_pack(struct arena *a, const struct schedule_job *job)
@@ -16,9 +18,7 @@ struct slice schedule_job_pack(struct arena *a, const struct schedule_job *job)
     buf_put_u64(&b, job->epoch);
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
         buf_put_bytes(&b, parts[i]);
-    struct slice packed = arena_copy(a, buf_slice(&b));
-    buf_close(&b);
-    return packed;
+    return arena_take(a, &b);
 }
 
 bool schedule_job_unpack(struct slice value, struct schedule_job *job_r)

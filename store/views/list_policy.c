@@ -1,6 +1,7 @@
 /* Who may send to a distribution list, and as it (store/lists.h). Any thread. */
 #include "store/views/list_policy.h"
 
+#include "base/arena_take.h"
 #include "base/split.h"
 #include "store/attributes.h"
 #include "store/domain_place.h"
@@ -64,9 +65,7 @@ struct slice list_send_as_targets(struct store_view *v, struct arena *a, struct 
         buf_append_slice(&all, slice_eq(word, SLICE_LITERAL("members")) ? targets : word);
         buf_append_byte(&all, 0);
     }
-    struct slice result = arena_copy(a, buf_slice(&all));
-    buf_close(&all);
-    return result;
+    return arena_take(a, &all);
 }
 
 static bool sender_is_in_domain(const struct list_gate *gate, struct store_view *v, struct slice alias)

@@ -1,5 +1,6 @@
 #include "store/views/shared.h"
 
+#include "base/arena_take.h"
 #include "store/hidden.h"
 #include "store/tables/text.h"
 #include "store/views/names.h"
@@ -70,9 +71,7 @@ struct slice store_shared_name(struct arena *a, struct slice address, struct sli
     if (inner.n > 0)
         buf_append_byte(&b, '/');
     buf_append_slice(&b, inner);
-    struct slice name = arena_copy(a, buf_slice(&b));
-    buf_close(&b);
-    return name;
+    return arena_take(a, &b);
 }
 
 /* Its children count if the viewer can see one. */
