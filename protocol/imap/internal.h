@@ -245,6 +245,8 @@ static inline bool imap_rights_allow_metadata(uint32_t rights)
 {
     return rights & RIGHT_LOOKUP && rights & (RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_POST);
 }
+/* The "Shared/ADDRESS" with which the name of another user's mailbox begins. Empty: the mailbox is the user's own. */
+struct slice imap_shared_root(struct slice name);
 /* acl.c: as a string, with "c" and "d" for clients of RFC 2086. */
 void imap_rights_write(struct buf *out, uint32_t rights);
 /* "* MYRIGHTS …" */

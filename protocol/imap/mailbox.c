@@ -112,11 +112,12 @@ static void create_done(struct imap *im, struct imap_write *w)
         imap_finish_error(im, w->w.op.status);
 }
 
-/* "Shared/ADDRESS/…" */
-static bool is_anothers(struct slice name)
+struct slice imap_shared_root(struct slice name)
 {
     struct slice top = SLICE_LITERAL("Shared/"), rest = slice_from(name, top.n);
-    return slice_eq(slice_first(name, top.n), top) && slice_find(rest, '@') < slice_find(rest, '/');
+    size_t n = slice_find(rest, '/');
+    bool anothers = slice_eq(slice_first(name, top.n), top) && slice_find(rest, '@') < n;
+    return slice_first(name, anothers ? top.n + n : 0);
 }
 
 void imap_create_run(struct imap *im)
@@ -126,7 +127,7 @@ void imap_create_run(struct imap *im)
         imap_finish(im, "NO [USEATTR] Unsupported special-use attribute, or more than one given");
         return;
     }
-    if (c->use != USE_NONE && is_anothers(c->name)) { /* its owner's drafts and sent mail would go there */
+    if (c->use != USE_NONE && imap_shared_root(c->name).n > 0) { /* its owner's drafts and sent mail would go there */
         imap_finish(im, "NO [USEATTR] Only the mailbox owner can set a special-use attribute");
         return;
     }
@@ -186,17 +187,10 @@ bool imap_rename_parse(struct imap *im, struct imap_args *a)
     return ok;
 }
 
-/* Of a name, what says whose it is; empty: the user's own. */
-static struct slice owner_of(struct slice name)
-{
-    struct slice rest = slice_from(name, sizeof "Shared/" - 1);
-    return slice_first(rest, is_anothers(name) ? slice_find(rest, '/') : 0);
-}
-
 static void rename_done(struct imap *im, struct imap_write *w)
 {
     if (w->w.op.status == ERR_DENIED && !denied_and_hidden(im, w) &&
-        !slice_ieq(owner_of(w->w.name), owner_of(w->w.name_to))) {
+        !slice_ieq(imap_shared_root(w->w.name), imap_shared_root(w->w.name_to))) {
         imap_finish(im, "NO [CANNOT] Cannot rename across accounts, create a new mailbox and move the messages");
         return;
     }
@@ -227,7 +221,7 @@ static void subscribe(struct imap *im, bool on)
 void imap_subscribe_run(struct imap *im)
 {
     struct slice name = *(struct slice *)im->data;
-    if (!is_anothers(name) || rights_in(im, name) & RIGHT_LOOKUP)
+    if (imap_shared_root(name).n == 0 || rights_in(im, name) & RIGHT_LOOKUP)
         subscribe(im, true);
     else if (!imap_rerun_synced(im))
         imap_finish_error(im, ERR_NOTFOUND);

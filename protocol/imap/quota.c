@@ -24,16 +24,7 @@ static void quota_write(struct imap *im, struct slice root, const struct quota_i
     buf_append_str(&im->s.out, ")\r\n");
 }
 
-/* What fills another's mailbox counts for him: his root is the level under which his mailboxes are. */
-static struct slice root_of(struct slice name)
-{
-    struct slice top = SLICE_LITERAL("Shared/"), rest = slice_from(name, top.n);
-    size_t n = slice_find(rest, '/');
-    bool anothers = slice_eq(slice_first(name, top.n), top) && slice_find(rest, '@') < n;
-    return slice_first(name, anothers ? top.n + n : 0);
-}
-
-/* By the root's INBOX, if it is another's. */
+/* A shared mailbox counts against its owner, whose account is found by the root's INBOX. */
 static int root_find(struct imap *im, struct backend_view *v, struct slice root, uint64_t *account_r)
 {
     struct mailbox_info box;
@@ -44,7 +35,7 @@ static int root_find(struct imap *im, struct backend_view *v, struct slice root,
     buf_append_slice(&inbox, root);
     buf_append_str(&inbox, "/INBOX");
     int status = v->ops->mailbox_find(v, buf_slice(&inbox), &box);
-    bool is = status == 0 && imap_rights_check(&box, RIGHT_READ) == 0 && slice_eq(root_of(box.name), root);
+    bool is = status == 0 && imap_rights_check(&box, RIGHT_READ) == 0 && slice_eq(imap_shared_root(box.name), root);
     buf_close(&inbox);
     *account_r = is ? box.account : 0;
     return is ? 0 : ERR_NOTFOUND;
@@ -79,7 +70,7 @@ static void quotaroot_write(struct imap *im, struct backend_view *v, struct slic
 {
     uint64_t account;
     struct quota_info q;
-    struct slice root = root_of(name);
+    struct slice root = imap_shared_root(name);
     buf_append_str(&im->s.out, "* QUOTAROOT ");
     imap_layout_write(im, name);
     bool limited = root_find(im, v, root, &account) == 0 && quota_read(v, account, &q);
