@@ -57,12 +57,8 @@ bool cluster_time_read(struct slice command, int64_t *time_r)
 /* A field given twice: the last one counts. */
 struct bytes *cluster_time_replace(struct slice command, int64_t time_ms)
 {
-    uint8_t tail[11] = {2 << 3 | 0};
-    size_t n = 1;
-    uint64_t t = (uint64_t)time_ms;
-    for (; t >= 0x80; t >>= 7)
-        tail[n++] = (uint8_t)(t | 0x80);
-    tail[n++] = (uint8_t)t;
+    uint8_t tail[1 + VARINT_MAX] = {2 << 3 | 0};
+    const size_t n = 1 + varint_put(tail + 1, (uint64_t)time_ms);
     struct bytes *out = bytes_new(command.n + n);
     memcpy(out->p, command.p, command.n);
     memcpy(out->p + command.n, tail, n);
