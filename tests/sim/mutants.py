@@ -123,12 +123,12 @@ MUTANTS = {
     "store-omits-overwritten": [("store/apply/op_flags.c", "overwritten_add(s, ch, msg->modseq);", "overwritten_add(s, ch, 0);")],
     "overwritten-before-format-4": [("store/apply/op_flags.c", "s->st.format >= STORE_FORMAT_OVERWRITTEN ?", "true ?")],
     "store-claims-another-modseq": [("replication/core/propose.c", "p->modseq = modseq;", "p->modseq = modseq & ~1ULL;")],
-    "read-without-majority": [("replication/core/readindex.c", "return votes >= majority(r);", "return votes >= 1;")],
+    "read-without-majority": [("replication/core/readindex.c", "return votes >= core_majority(r);", "return votes >= 1;")],
     # The asker's term and overlapping rounds (plan.reads).
     "read-counts-a-standby": [("replication/core/readindex.c", "    unsigned votes = 0;\n",
                                "    unsigned votes = w->asker && !core_is_voter(r, w->asker);\n")],
-    "read-asker-is-enough-among-five": [("replication/core/readindex.c", "return votes >= majority(r);",
-                                         "return votes >= (w->asker ? 2 : majority(r));")],
+    "read-asker-is-enough-among-five": [("replication/core/readindex.c", "return votes >= core_majority(r);",
+                                         "return votes >= (w->asker ? 2 : core_majority(r));")],
     "read-asker-counts-twice": [("replication/core/readindex.c", "    unsigned votes = 0;\n",
                                  "    const struct peer *p = core_peer(r, w->asker);\n"
                                  "    unsigned votes = p && p->role == RAFT_VOTER && p->read_round >= round;\n")],
