@@ -5,7 +5,6 @@
 #include "base/log_output.h"
 #include "base/poison.h"
 
-#include <stdckdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>

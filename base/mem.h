@@ -5,6 +5,7 @@
 #include "base/slice.h"
 
 #include <stdatomic.h>
+#include <stdckdint.h>
 
 void *mem_alloc(size_t n);  /* uninitialised */
 void *mem_zalloc(size_t n); /* zeroed */
@@ -21,6 +22,16 @@ void mem_will_fill(void *p, size_t n);
 _Noreturn void mem_lacking(size_t n);
 /* For secrets: not elided by the compiler. */
 void mem_wipe(void *p, size_t n);
+
+/* Makes room for one more item in a heap array that has `count` of them. Its capacity begins at `first`, and doubles. */
+#define ARRAY_GROW(items, count, capacity, first)                                                                      \
+    do {                                                                                                               \
+        if ((count) == (capacity)) {                                                                                   \
+            if (ckd_add(&(capacity), capacity, (capacity) ? (capacity) : (first)))                                     \
+                mem_lacking(SIZE_MAX);                                                                                 \
+            (items) = mem_array_resize(items, capacity, sizeof *(items));                                              \
+        }                                                                                                              \
+    } while (0)
 
 /* Immutable bytes shared between threads by counting references. Fill them before the first share. */
 struct bytes {

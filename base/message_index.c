@@ -25,10 +25,7 @@ static int entry_compare(const void *a, const void *b)
 
 void message_index_add(struct message_index *x, struct message_entry entry)
 {
-    if (x->n == x->cap) {
-        x->cap = x->cap ? 2 * x->cap : 1024;
-        x->entries = mem_realloc(x->entries, x->cap * sizeof *x->entries);
-    }
+    ARRAY_GROW(x->entries, x->n, x->cap, 1024);
     x->entries[x->n++] = entry;
 }
 

@@ -50,10 +50,7 @@ static const char *copy(struct accounts *a, const char *text)
 void accounts_add(struct accounts *a, const struct moving *m)
 {
     struct slice account = slice_str(m->account);
-    if (a->n == a->cap) {
-        a->cap = a->cap ? 2 * a->cap : 64;
-        a->at = mem_realloc(a->at, a->cap * sizeof *a->at);
-    }
+    ARRAY_GROW(a->at, a->n, a->cap, 64);
     a->at[a->n++] = (struct moving){copy(a, m->account),
                                     accounts_expand(&a->arena, m->from, account),
                                     accounts_expand(&a->arena, m->login, account),

@@ -273,10 +273,7 @@ static size_t first_from(const struct source *s, uint32_t next)
 /* The message counts as imported earlier, but was not. */
 static void late_add(struct handing *x, size_t position)
 {
-    if (x->late_n == x->late_cap) {
-        x->late_cap = x->late_cap ? 2 * x->late_cap : 64;
-        x->late = mem_realloc(x->late, x->late_cap * sizeof *x->late);
-    }
+    ARRAY_GROW(x->late, x->late_n, x->late_cap, 64);
     x->late[x->late_n++] = position;
     x->h->earlier--;
 }

@@ -35,7 +35,6 @@ enum {
     STORE_FORMAT_DURABLE = 3,     /* the durability rules that docs/internals/formats.md lists for format 3 */
     STORE_FORMAT_WIDE = 3,        /* more keywords in a mailbox, and longer mailbox names */
     STORE_FORMAT_SIEVE = 3,       /* store/sieve.h */
-    STORE_FORMAT_ZONES = 4,       /* acknowledge.zones, and the leader's records of zones */
     STORE_FORMAT_LIVE = 7,        /* with an older one, a node only replicates (node/node_upgrade.c) */
 };
 extern const uint32_t store_format_newest;

@@ -114,10 +114,7 @@ static uint64_t *number_of(struct archive_mailbox *m, size_t i)
 
 static struct archive_mailbox *mailbox_add(struct archive *a, const char *name, const char *path)
 {
-    if (a->mailbox_n == a->mailbox_cap) {
-        a->mailbox_cap = a->mailbox_cap ? 2 * a->mailbox_cap : 16;
-        a->mailbox = mem_realloc(a->mailbox, a->mailbox_cap * sizeof *a->mailbox);
-    }
+    ARRAY_GROW(a->mailbox, a->mailbox_n, a->mailbox_cap, 16);
     a->mailbox[a->mailbox_n] =
         (struct archive_mailbox){.name = mem_strdup(name), .path = mem_strdup(path), .letters = json_array()};
     return &a->mailbox[a->mailbox_n++];

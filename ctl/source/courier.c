@@ -12,10 +12,7 @@ void courier_keywords_init(struct courier_keywords *k, struct slice text)
     for (struct slice name = list_line_take(&k->rest); name.n; name = list_line_take(&k->rest)) {
         if (k->name_n == NAMES_MAX)
             continue;
-        if (k->name_n == cap) {
-            cap = cap ? 2 * cap : 16;
-            k->names = mem_realloc(k->names, cap * sizeof *k->names);
-        }
+        ARRAY_GROW(k->names, k->name_n, cap, 16);
         k->names[k->name_n++] = name;
     }
 }

@@ -100,10 +100,7 @@ static void entry_add(struct listing *l, DIR *d, const struct dirent *e)
     unsigned char type = e->d_type;
     if (type == DT_UNKNOWN && fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0)
         type = (unsigned char)IFTODT(st.st_mode);
-    if (l->n == l->cap) {
-        l->cap = l->cap ? 2 * l->cap : 32;
-        l->at = mem_realloc(l->at, l->cap * sizeof *l->at);
-    }
+    ARRAY_GROW(l->at, l->n, l->cap, 32);
     l->at[l->n++] = (struct entry){.name = arena_str(&l->names, slice_str(e->d_name)), .type = type};
 }
 

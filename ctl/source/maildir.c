@@ -78,10 +78,7 @@ static int part_list(int root, const char *path, struct maildir_index *files, st
     for (size_t i = 0; i < l.n; i++) {
         if (l.at[i].type == DT_DIR || name_matches(l.at[i].name, litter))
             continue;
-        if (files->n == files->cap) {
-            files->cap = files->cap ? 2 * files->cap : 256;
-            files->at = mem_realloc(files->at, files->cap * sizeof *files->at);
-        }
+        ARRAY_GROW(files->at, files->n, files->cap, 256);
         const char *kept = path_join(paths, path, l.at[i].name);
         files->at[files->n++] = (struct file){.path = kept, .name = maildir_name_parse(file_name(kept))};
     }

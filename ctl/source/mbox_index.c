@@ -44,10 +44,7 @@ void mbox_index_note(struct mbox_index *x, enum source_event event, uint32_t lin
     va_start(args, format);
     vsnprintf(why, sizeof why, format, args);
     va_end(args);
-    if (x->finding_n == x->finding_cap) {
-        x->finding_cap = x->finding_cap ? 2 * x->finding_cap : 16;
-        x->finding = mem_realloc(x->finding, x->finding_cap * sizeof *x->finding);
-    }
+    ARRAY_GROW(x->finding, x->finding_n, x->finding_cap, 16);
     uint32_t reason = string_pool_add(&x->reasons, slice_str(why));
     x->finding[x->finding_n++] = (struct mbox_finding){event, line, (const char *)x->reasons.text[reason].p};
 }
@@ -230,10 +227,7 @@ static void entry_add(struct scan *s, const struct status_fields *fields, struct
         mbox_index_note(x, SOURCE_NOTE, m->line, "imported without a keyword that is not valid in IMAP");
     m->is_gmail = fields->is_gmail;
     m->tags = string_pool_add(&x->tags, fields->is_gmail ? fields->labels : buf_slice(&fields->keywords));
-    if (x->entry_n == x->entry_cap) {
-        x->entry_cap = x->entry_cap ? 2 * x->entry_cap : 256;
-        x->entry = mem_realloc(x->entry, x->entry_cap * sizeof *x->entry);
-    }
+    ARRAY_GROW(x->entry, x->entry_n, x->entry_cap, 256);
     x->entry[x->entry_n++] = *m;
 }
 

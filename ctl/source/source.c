@@ -171,10 +171,7 @@ struct source_mailbox *source_mailbox_add(struct source *s, const char *where, s
 {
     if (s->mailbox_n == SOURCE_MAILBOXES_MAX)
         return NULL;
-    if (s->mailbox_n == s->mailbox_cap) {
-        s->mailbox_cap = s->mailbox_cap ? 2 * s->mailbox_cap : 32;
-        s->mailbox = mem_realloc(s->mailbox, s->mailbox_cap * sizeof *s->mailbox);
-    }
+    ARRAY_GROW(s->mailbox, s->mailbox_n, s->mailbox_cap, 32);
     struct source_mailbox *m = &s->mailbox[s->mailbox_n++];
     *m = (struct source_mailbox){.name = arena_str(&s->names, name), .where = arena_str(&s->names, slice_str(where))};
     return m;
@@ -182,10 +179,7 @@ struct source_mailbox *source_mailbox_add(struct source *s, const char *where, s
 
 struct source_message *source_message_add(struct source *s, uint32_t uid)
 {
-    if (s->message_n == s->message_cap) {
-        s->message_cap = s->message_cap ? 2 * s->message_cap : 256;
-        s->message = mem_realloc(s->message, s->message_cap * sizeof *s->message);
-    }
+    ARRAY_GROW(s->message, s->message_n, s->message_cap, 256);
     struct source_message *m = &s->message[s->message_n++];
     *m = (struct source_message){.uid = uid, .uidl = "", .where = ""};
     return m;

@@ -8,10 +8,7 @@ uint32_t string_pool_add(struct string_pool *p, struct slice text)
     number = arena_alloc(&p->arena, sizeof *number);
     *number = p->n;
     hash_table_put(&p->numbers, text, number);
-    if (p->n == p->cap) {
-        p->cap = p->cap ? 2 * p->cap : 16;
-        p->text = mem_realloc(p->text, p->cap * sizeof *p->text);
-    }
+    ARRAY_GROW(p->text, p->n, p->cap, 16);
     p->text[p->n] = slice_make(arena_str(&p->arena, text), text.n);
     return p->n++;
 }

@@ -108,10 +108,7 @@ static void member_add(struct takeout_mailbox *box, uint32_t position)
 {
     if (box->entry_n && box->entry[box->entry_n - 1] == position)
         return;
-    if (box->entry_n == box->entry_cap) {
-        box->entry_cap = box->entry_cap ? 2 * box->entry_cap : 16;
-        box->entry = mem_realloc(box->entry, box->entry_cap * sizeof *box->entry);
-    }
+    ARRAY_GROW(box->entry, box->entry_n, box->entry_cap, 16);
     box->entry[box->entry_n++] = position;
 }
 

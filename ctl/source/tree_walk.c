@@ -40,10 +40,7 @@ static void directory_walk(struct directory *d);
 
 static void paths_add(struct paths *p, const char *path)
 {
-    if (p->n == p->cap) {
-        p->cap = p->cap ? 2 * p->cap : 64;
-        p->at = mem_realloc(p->at, p->cap * sizeof *p->at);
-    }
+    ARRAY_GROW(p->at, p->n, p->cap, 64);
     p->at[p->n++] = path;
 }
 
@@ -89,10 +86,7 @@ struct folder *tree_folder_add(struct tree *t, enum folder_kind kind, const char
         tree_report(t, SOURCE_SKIPPED, path, "an account has at most %d mailboxes", SOURCE_MAILBOXES_MAX);
         return NULL;
     }
-    if (t->folder_n == t->folder_cap) {
-        t->folder_cap = t->folder_cap ? 2 * t->folder_cap : 32;
-        t->folder = mem_realloc(t->folder, t->folder_cap * sizeof *t->folder);
-    }
+    ARRAY_GROW(t->folder, t->folder_n, t->folder_cap, 32);
     t->folder[t->folder_n] = (struct folder){
         .kind = kind, .path = arena_str(&t->s.names, slice_str(path)), .name = arena_str(&t->s.names, slice_str(name))};
     return &t->folder[t->folder_n++];

@@ -73,10 +73,7 @@ int csv_record_read(struct csv_cursor *at, uint8_t separator, struct csv_record 
     for (r->n = 0;; next.rest = slice_from(next.rest, 1)) {
         if (r->n == CSV_FIELDS_MAX)
             return err_set(e, ERR_INVALID, "line %u: more than %d fields", at->line, CSV_FIELDS_MAX);
-        if (r->n == r->cap) {
-            r->cap = r->cap ? 2 * r->cap : 16;
-            r->fields = mem_realloc(r->fields, r->cap * sizeof *r->fields);
-        }
+        ARRAY_GROW(r->fields, r->n, r->cap, 16);
         if (field_take(&next, separator, &r->fields[r->n], e) != 0)
             return ERR_INVALID;
         r->n++;

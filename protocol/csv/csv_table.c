@@ -514,10 +514,7 @@ static void name_take(struct reading *r, struct csv_row *row)
 
 static void row_add(struct csv_table *t, const struct csv_row *row)
 {
-    if (t->n == t->cap) {
-        t->cap = t->cap ? 2 * t->cap : 64;
-        t->rows = mem_realloc(t->rows, t->cap * sizeof *t->rows);
-    }
+    ARRAY_GROW(t->rows, t->n, t->cap, 64);
     t->rows[t->n++] = *row;
 }
 

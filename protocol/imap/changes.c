@@ -22,10 +22,7 @@ static bool take(void *arg, const struct message_info *m)
     }
     if (m->aside || m->modseq <= c->since || m->uid > c->top)
         return true;
-    if (c->n == t->cap) {
-        t->cap = t->cap ? 2 * t->cap : 16;
-        c->at = mem_realloc(c->at, t->cap * sizeof *c->at);
-    }
+    ARRAY_GROW(c->at, c->n, t->cap, 16);
     c->at[c->n++] = (struct imap_change){m->uid, m->flags, m->keywords, m->modseq};
     t->weight += keyword_set_count(&m->keywords) / 4;
     return true;

@@ -87,10 +87,7 @@ static void place_add(struct search_among *e, const struct mailbox_info *m)
 {
     if (m->id == 0 || !m->selectable || !(m->rights & RIGHT_READ) || (m->exists == 0 && m->id != e->selected))
         return;
-    if (e->place_n == e->cap) {
-        e->cap = e->cap ? 2 * e->cap : 16;
-        e->places = mem_realloc(e->places, e->cap * sizeof *e->places);
-    }
+    ARRAY_GROW(e->places, e->place_n, e->cap, 16);
     e->places[e->place_n++] =
         (struct place){m->id, m->account, m->uidvalidity, m->uidnext, arena_copy(&e->memory, m->name)};
 }

@@ -274,10 +274,7 @@ static bool each_mailbox(void *arg, const struct mailbox_info *m)
         !(notify_events_of(&as, m, m->account == c->account) & NOTIFY_MESSAGES) ||
         (!c->status && m->rights & RIGHT_READ))
         return true;
-    if (c->n == c->cap) {
-        c->cap = c->cap ? 2 * c->cap : 16;
-        c->names = mem_realloc(c->names, c->cap * sizeof *c->names);
-    }
+    ARRAY_GROW(c->names, c->n, c->cap, 16);
     c->names[c->n++] = arena_copy(&c->memory, m->name);
     return true;
 }

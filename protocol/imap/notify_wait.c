@@ -41,10 +41,7 @@ static void change_add(struct notify *n, const struct backend_change *c)
         change_join(&n->changes[n->change_n - 1], &change);
         return;
     }
-    if (n->change_n == n->change_cap) {
-        n->change_cap = n->change_cap ? 2 * n->change_cap : 4;
-        n->changes = mem_realloc(n->changes, n->change_cap * sizeof *n->changes);
-    }
+    ARRAY_GROW(n->changes, n->change_n, n->change_cap, 4);
     n->changes[n->change_n++] = change;
     n->joined = false;
 }

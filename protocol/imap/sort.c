@@ -88,10 +88,7 @@ static void each(struct gather *g, uint32_t number, const struct message_info *m
     g->lacking |= buf_len(&s->keys) > KEYS_MAX;
     key_add(&s->keys, g, m, summary);
     uid_set_add(&s->read, m->uid, m->uid);
-    if (s->n == s->cap) {
-        s->cap = s->cap ? 2 * s->cap : 1024;
-        s->ends = mem_realloc(s->ends, s->cap * sizeof *s->ends);
-    }
+    ARRAY_GROW(s->ends, s->n, s->cap, 1024);
     s->ends[s->n++] = (uint32_t)buf_len(&s->keys);
 }
 

@@ -56,10 +56,7 @@ bool jmap_part_name(const struct jmap_part *p, struct buf *out)
 
 static void part_read(struct jmap_parts *parts, struct reader *r, uint64_t parent_at, bool is_related, unsigned depth)
 {
-    if (parts->n == parts->cap) {
-        parts->cap = parts->cap ? 2 * parts->cap : 4;
-        parts->at = mem_realloc(parts->at, parts->cap * sizeof *parts->at);
-    }
+    ARRAY_GROW(parts->at, parts->n, parts->cap, 4);
     unsigned i = parts->n++;
     struct jmap_part p = {.is_related = is_related};
     mime_record_read(r, parent_at, &p.mime);

@@ -83,10 +83,7 @@ static bool edit_append(struct mime_binary_scanner *s, struct mime_binary_edit e
 {
     if (s->plan.n == MIME_BINARY_EDITS_MAX)
         return false;
-    if (s->plan.n == s->edits_cap) {
-        s->edits_cap = s->edits_cap ? 2 * s->edits_cap : 4;
-        s->plan.edits = mem_realloc(s->plan.edits, s->edits_cap * sizeof *s->plan.edits);
-    }
+    ARRAY_GROW(s->plan.edits, s->plan.n, s->edits_cap, 4);
     s->plan.edits[s->plan.n++] = edit;
     return true;
 }

@@ -28,10 +28,7 @@ void text_keys_free(struct text_keys **p)
 
 static uint32_t key_add(struct text_keys *k, struct slice bytes)
 {
-    if (k->n == k->cap) {
-        k->cap = k->cap ? 2 * k->cap : 4;
-        k->keys = mem_realloc(k->keys, k->cap * sizeof(*k->keys));
-    }
+    ARRAY_GROW(k->keys, k->n, k->cap, 4);
     k->keys[k->n] = (struct text_key){.from = buf_len(&k->text), .n = bytes.n};
     buf_append_slice(&k->text, bytes);
     return k->n++;

@@ -15,10 +15,7 @@ static bool message_add(void *arg, const struct message_info *info)
 {
     struct pop3 *p = arg;
 
-    if (p->message_n == p->message_cap) {
-        p->message_cap = p->message_cap ? p->message_cap * 2 : 64;
-        p->messages = mem_realloc(p->messages, p->message_cap * sizeof(*p->messages));
-    }
+    ARRAY_GROW(p->messages, p->message_n, p->message_cap, 64);
     p->messages[p->message_n++] = (struct pop3_message){.uid = info->uid, .size = info->size};
     p->octets += info->size;
     p->taken = info->uid;

@@ -8,10 +8,7 @@ int report_record_add(struct report *r, const struct report_record *record, stru
 {
     if (r->record_n == REPORT_RECORDS_MAX)
         return err_set(e, ERR_TOOBIG, "more than %d records", REPORT_RECORDS_MAX);
-    if (r->record_n == r->record_capacity) {
-        r->record_capacity = r->record_capacity ? 2 * r->record_capacity : 16;
-        r->records = mem_realloc(r->records, r->record_capacity * sizeof *r->records);
-    }
+    ARRAY_GROW(r->records, r->record_n, r->record_capacity, 16);
     r->records[r->record_n++] = *record;
     return 0;
 }

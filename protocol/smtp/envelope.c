@@ -194,10 +194,7 @@ static uint16_t foreign_add(struct smtp_transaction *t, struct slice address, st
     for (size_t i = 0; i < t->foreign_n; i++)
         if (smtp_address_same(t->foreign[i].address, address))
             return (uint16_t)i;
-    if (t->foreign_n == t->foreign_cap) {
-        t->foreign_cap = t->foreign_cap ? t->foreign_cap * 2 : 8;
-        t->foreign = mem_realloc(t->foreign, t->foreign_cap * sizeof(*t->foreign));
-    }
+    ARRAY_GROW(t->foreign, t->foreign_n, t->foreign_cap, 8);
     t->foreign[t->foreign_n++] =
         (struct foreign_recipient){.address = arena_copy(&t->arena, address), .orcpt = orcpt, .notify = notify};
     return (uint16_t)(t->foreign_n - 1);
@@ -216,10 +213,7 @@ static void accounts_add(struct smtp_transaction *t, const uint64_t *accounts, s
 
 struct smtp_recipient *smtp_recipient_append(struct smtp_transaction *t, struct slice address)
 {
-    if (t->recipient_n == t->recipient_cap) {
-        t->recipient_cap = t->recipient_cap ? t->recipient_cap * 2 : 8;
-        t->recipients = mem_realloc(t->recipients, t->recipient_cap * sizeof(*t->recipients));
-    }
+    ARRAY_GROW(t->recipients, t->recipient_n, t->recipient_cap, 8);
     t->recipients[t->recipient_n] = (struct smtp_recipient){.address = arena_str(&t->arena, address)};
     return &t->recipients[t->recipient_n++];
 }

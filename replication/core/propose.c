@@ -335,10 +335,7 @@ static struct batch *batch_new(struct replication *r)
 
 static void batch_note(struct batch *b, const struct proposal *x)
 {
-    if (b->n == b->cap) {
-        b->cap = b->cap ? b->cap * 2 : 16;
-        b->items = mem_realloc(b->items, b->cap * sizeof *b->items);
-    }
+    ARRAY_GROW(b->items, b->n, b->cap, 16);
     b->items[b->n++] = (struct batch_item){.forwarded = x->forwarded, .seq = x->seq, .origin = x->origin};
 }
 

@@ -97,10 +97,7 @@ void batch_content_refs(struct store *s, uint64_t email_id, uint64_t refs)
 
 void batch_body_freed(struct store *s, const struct body_hash *hash)
 {
-    if (s->freed_n == s->freed_cap) {
-        s->freed_cap = s->freed_cap ? s->freed_cap * 2 : 64;
-        s->freed = mem_realloc(s->freed, s->freed_cap * sizeof *s->freed);
-    }
+    ARRAY_GROW(s->freed, s->freed_n, s->freed_cap, 64);
     s->freed[s->freed_n++] = *hash;
 }
 

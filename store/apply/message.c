@@ -266,10 +266,7 @@ static bool list_add(struct store *s, struct message_list *list, const struct ma
         list->next = number + p->shift;
         return false;
     }
-    if (list->n == list->cap) {
-        list->cap = list->cap ? list->cap * 2 : 64;
-        list->at = mem_realloc(list->at, list->cap * sizeof *list->at);
-    }
+    ARRAY_GROW(list->at, list->n, list->cap, 64);
     struct store_message *msg = &list->at[list->n];
     if (!record_message_read(value, msg)) {
         batch_fail(s, ERR_CORRUPT, "message", 0);

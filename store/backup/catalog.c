@@ -102,10 +102,7 @@ void catalog_append(struct catalog *c, const struct extent *x)
 {
     size_t index = position_of(c, x->path, UINT64_MAX);
     uint64_t offset = catalog_file_size(c, x->path);
-    if (c->extent_n == c->extent_cap) {
-        c->extent_cap = c->extent_cap ? 2 * c->extent_cap : 64;
-        c->extents = mem_realloc(c->extents, c->extent_cap * sizeof *c->extents);
-    }
+    ARRAY_GROW(c->extents, c->extent_n, c->extent_cap, 64);
     memmove(c->extents + index + 1, c->extents + index, (c->extent_n - index) * sizeof *c->extents);
     c->extents[index] = *x;
     c->extents[index].offset = offset;
@@ -114,10 +111,7 @@ void catalog_append(struct catalog *c, const struct extent *x)
 
 void catalog_garbage_add(struct catalog *c, struct garbage g)
 {
-    if (c->garbage_n == c->garbage_cap) {
-        c->garbage_cap = c->garbage_cap ? 2 * c->garbage_cap : 64;
-        c->garbage = mem_realloc(c->garbage, c->garbage_cap * sizeof *c->garbage);
-    }
+    ARRAY_GROW(c->garbage, c->garbage_n, c->garbage_cap, 64);
     c->garbage[c->garbage_n++] = g;
 }
 

@@ -86,10 +86,7 @@ void manifest_pack_add(struct manifest *m, uint32_t number, uint64_t bytes)
 {
     size_t at = pack_place(m, number);
     if (at == m->pack_n || m->packs[at].number != number) {
-        if (m->pack_n == m->pack_cap) {
-            m->pack_cap = m->pack_cap ? 2 * m->pack_cap : 64;
-            m->packs = mem_realloc(m->packs, m->pack_cap * sizeof *m->packs);
-        }
+        ARRAY_GROW(m->packs, m->pack_n, m->pack_cap, 64);
         memmove(m->packs + at + 1, m->packs + at, (m->pack_n - at) * sizeof *m->packs);
         m->packs[at] = (struct pack_use){.number = number};
         m->pack_n++;

@@ -40,10 +40,7 @@ static void pack_note(void *arg, const char *name)
         return;
     if (number > p->last)
         p->last = number;
-    if (p->n == p->cap) {
-        p->cap = p->cap ? 2 * p->cap : 64;
-        p->files = mem_realloc(p->files, p->cap * sizeof *p->files);
-    }
+    ARRAY_GROW(p->files, p->n, p->cap, 64);
     p->files[p->n++] = (struct pack_file){number, file_size(p->dir, name)};
 }
 

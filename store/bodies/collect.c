@@ -210,10 +210,7 @@ static bool count(struct collector *c)
     for (uint32_t n = segments_next_end(&b->segments, 1, &size); n; n = segments_next_end(&b->segments, n + 1, &size)) {
         if (n >= (n < SEGMENT_LONE ? p.segment : p.lone))
             continue;
-        if (b->use_n == cap) {
-            cap = cap ? cap * 2 : 64;
-            b->use = mem_realloc(b->use, cap * sizeof *b->use);
-        }
+        ARRAY_GROW(b->use, b->use_n, cap, 64);
         b->use[b->use_n++] = (struct segment_use){.number = n, .size = size};
     }
     if (atomic_load(&b->index.bodies_n) <= b->exact_rows)

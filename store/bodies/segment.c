@@ -59,10 +59,7 @@ static void file_close(struct segment_set *set, struct segment *s)
 /* Behind the others. */
 static struct segment *append(struct segment_set *set, uint32_t number, int fd, uint64_t end)
 {
-    if (set->n == set->cap) {
-        set->cap = set->cap ? set->cap * 2 : 16;
-        set->items = mem_realloc(set->items, set->cap * sizeof(*set->items));
-    }
+    ARRAY_GROW(set->items, set->n, set->cap, 16);
     struct segment *s = mem_zalloc(sizeof *s);
     s->number = number;
     s->fd = fd;

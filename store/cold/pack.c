@@ -119,10 +119,7 @@ void pack_writer_add(struct pack_writer *w, struct slice record)
     size_t offset = buf_len(&w->data);
     parts_seal(w, &h.hash, parts, record_length(&h));
     ENSURE(buf_len(&w->data) <= UINT32_MAX);
-    if (w->n == w->capacity) {
-        w->capacity = w->capacity ? 2 * w->capacity : 256;
-        w->entries = mem_realloc(w->entries, w->capacity * sizeof *w->entries);
-    }
+    ARRAY_GROW(w->entries, w->n, w->capacity, 256);
     w->entries[w->n++] = (struct pack_entry){h.hash, (uint32_t)offset, (uint32_t)(buf_len(&w->data) - offset)};
 }
 

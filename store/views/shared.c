@@ -190,10 +190,7 @@ static bool own_one(void *arg, const struct store_mailbox *m)
 
 static void visible_add(struct listing *l, uint64_t id, struct slice name)
 {
-    if (l->n == l->cap) {
-        l->cap = l->cap ? 2 * l->cap : 32;
-        l->at = mem_realloc(l->at, l->cap * sizeof *l->at);
-    }
+    ARRAY_GROW(l->at, l->n, l->cap, 32);
     l->at[l->n++] = (struct visible){id, arena_copy(l->a, name)};
 }
 

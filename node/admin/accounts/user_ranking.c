@@ -86,10 +86,7 @@ void user_ranking_free(struct user_ranking **r)
 
 bool user_ranking_add(struct user_ranking *r, uint64_t account)
 {
-    if (r->batch_n == r->batch_capacity) {
-        r->batch_capacity = r->batch_capacity ? 2 * r->batch_capacity : RADIX;
-        r->batch = mem_realloc(r->batch, r->batch_capacity * sizeof *r->batch);
-    }
+    ARRAY_GROW(r->batch, r->batch_n, r->batch_capacity, RADIX);
     r->batch[r->batch_n++] = (struct entry){account, r->added++};
     return r->batch_n < BATCH_MAX;
 }

@@ -491,10 +491,7 @@ struct walk {
 
 static void walk_enter(struct walk *w, struct apply_item *i)
 {
-    if (w->n == w->cap) {
-        w->cap = w->cap ? 2 * w->cap : 64;
-        w->at = mem_realloc(w->at, w->cap * sizeof *w->at);
-    }
+    ARRAY_GROW(w->at, w->n, w->cap, 64);
     i->seen = APPLY_ON_THE_WAY;
     w->at[w->n].item = i;
     w->at[w->n++].next = 0;

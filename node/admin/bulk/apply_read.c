@@ -23,10 +23,7 @@ const char *const apply_kind_names[] = {"domain", "user", "alias", "share", "set
 
 void apply_list_add(struct apply_list *l, struct apply_item *item)
 {
-    if (l->n == l->cap) {
-        l->cap = l->cap ? 2 * l->cap : 64;
-        l->at = mem_realloc(l->at, l->cap * sizeof *l->at);
-    }
+    ARRAY_GROW(l->at, l->n, l->cap, 64);
     l->at[l->n++] = item;
 }
 

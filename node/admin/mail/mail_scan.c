@@ -175,10 +175,7 @@ static bool mailbox_collect(void *arg, const struct store_mailbox *m)
     if (!m->selectable || m->exists == 0 || !mailbox_is_wanted(w->scan, m->name) ||
         (w->scan->junk_only && m->use != USE_JUNK))
         return true;
-    if (list->n == list->cap) {
-        list->cap = list->cap ? 2 * list->cap : 16;
-        list->id = mem_realloc(list->id, list->cap * sizeof *list->id);
-    }
+    ARRAY_GROW(list->id, list->n, list->cap, 16);
     list->id[list->n++] = m->id;
     return true;
 }

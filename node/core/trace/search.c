@@ -30,10 +30,7 @@ struct search_place *search_query_place(struct search_query *q, uint64_t mailbox
             return &q->places[i];
     if (q->place_n == SEARCH_PLACES_MAX)
         return NULL;
-    if (q->place_n == q->place_cap) {
-        q->place_cap = 2 * q->place_cap + 4;
-        q->places = mem_realloc(q->places, q->place_cap * sizeof *q->places);
-    }
+    ARRAY_GROW(q->places, q->place_n, q->place_cap, 4);
     q->places[q->place_n] = (struct search_place){.mailbox = mailbox};
     return &q->places[q->place_n++];
 }

@@ -161,10 +161,7 @@ static void place_add(struct trail *t, struct trail_place p)
 {
     if (p.mailbox == 0 || p.uid == 0 || t->place_n == TRAIL_PLACES_MAX || place_is_known(t, p.mailbox, p.uid))
         return;
-    if (t->place_n == t->place_cap) {
-        t->place_cap = 2 * t->place_cap + 64;
-        t->places = mem_realloc(t->places, t->place_cap * sizeof *t->places);
-    }
+    ARRAY_GROW(t->places, t->place_n, t->place_cap, 64);
     t->places[t->place_n++] = p;
 }
 

@@ -180,10 +180,7 @@ static const char *entry_add(struct page_reader *r, bool delete_marker)
         return "an entry has no key";
     if (p->n == ENTRIES_MAX)
         return "it has too many entries";
-    if (p->n == p->capacity) {
-        p->capacity = 2 * p->capacity + 16;
-        p->entries = mem_realloc(p->entries, p->capacity * sizeof *p->entries);
-    }
+    ARRAY_GROW(p->entries, p->n, p->capacity, 16);
     r->entry.delete_marker = delete_marker;
     p->entries[p->n++] = r->entry;
     r->entry = (struct s3_entry){0};

@@ -89,10 +89,7 @@ static int flags_store(struct importing *i, struct uid_set *uids, uint64_t state
 
 void flag_changes_add(struct flag_changes *c, uint32_t uid, uint64_t state)
 {
-    if (c->n == c->capacity) {
-        c->capacity = c->capacity ? 2 * c->capacity : 256;
-        c->items = mem_realloc(c->items, c->capacity * sizeof *c->items);
-    }
+    ARRAY_GROW(c->items, c->n, c->capacity, 256);
     c->items[c->n++] = (struct flag_change){state, uid};
 }
 

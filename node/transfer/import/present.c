@@ -6,10 +6,7 @@
 static bool present_add(void *arg, const struct store_message *m)
 {
     struct importing *i = arg;
-    if (i->present_n == i->present_cap) {
-        i->present_cap = i->present_cap ? 2 * i->present_cap : 1024;
-        i->present = mem_realloc(i->present, i->present_cap * sizeof *i->present);
-    }
+    ARRAY_GROW(i->present, i->present_n, i->present_cap, 1024);
     i->present[i->present_n++] = (struct import_present){
         .email_id = m->email_id, .uid = m->uid, .is_own = import_pair_is_own(i, import_pair_by_uid(i, m->uid))};
     return true;

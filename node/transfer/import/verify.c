@@ -41,10 +41,7 @@ int shared_line(struct importing *i, json_t *line, json_t **answer_r)
 
 static void owned_add(struct importing *i, uint64_t email_id)
 {
-    if (i->owned_n == i->owned_cap) {
-        i->owned_cap = i->owned_cap ? 2 * i->owned_cap : 1024;
-        i->owned = mem_realloc(i->owned, i->owned_cap * sizeof *i->owned);
-    }
+    ARRAY_GROW(i->owned, i->owned_n, i->owned_cap, 1024);
     i->owned[i->owned_n++] = email_id;
 }
 

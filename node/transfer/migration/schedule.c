@@ -24,10 +24,7 @@ struct step {
 
 static void due_add(struct migration_scan *scan, struct migration_due due)
 {
-    if (scan->n == scan->capacity) {
-        scan->capacity = 2 * scan->capacity + 16;
-        scan->due = mem_realloc(scan->due, scan->capacity * sizeof *scan->due);
-    }
+    ARRAY_GROW(scan->due, scan->n, scan->capacity, 16);
     scan->due[scan->n++] = due;
 }
 

@@ -22,6 +22,19 @@ static void arrays_are_zeroed_and_keep_their_items(void **)
     arena_close(&a);
 }
 
+static void a_growing_array_doubles(void **)
+{
+    uint64_t *items = nullptr;
+    unsigned capacity = 0;
+    for (unsigned n = 0; n < 9; n++) {
+        ARRAY_GROW(items, n, capacity, 4);
+        items[n] = n;
+        assert_int_equal(capacity, n < 4 ? 4 : n < 8 ? 8 : 16);
+        assert_int_equal(items[n / 2], n / 2);
+    }
+    mem_free(items);
+}
+
 static void an_overflow_ends_the_process(void **)
 {
     constexpr size_t count = (SIZE_MAX / 8) + 2; /* times 8, it wraps around to 8 */
@@ -43,6 +56,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(arrays_are_zeroed_and_keep_their_items),
+        cmocka_unit_test(a_growing_array_doubles),
         cmocka_unit_test(an_overflow_ends_the_process),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

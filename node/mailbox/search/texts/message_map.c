@@ -32,10 +32,7 @@ void message_map_close(struct message_map *m)
 
 static void entry_append(struct message_map *m, struct map_entry e)
 {
-    if (m->n == m->capacity) {
-        m->capacity = 2 * m->capacity + 64;
-        m->entries = mem_realloc(m->entries, m->capacity * sizeof *m->entries);
-    }
+    ARRAY_GROW(m->entries, m->n, m->capacity, 64);
     m->entries[m->n++] = e;
 }
 

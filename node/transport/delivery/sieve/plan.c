@@ -15,17 +15,9 @@ enum {
     WEIGHT_MAX = 250, /* other writes wait while the command is applied, which takes some 10 ms at this weight */
 };
 
-static void *array_grow(void *items, size_t n, size_t *cap)
-{
-    if (n < *cap)
-        return items;
-    *cap = 2 * *cap + 4;
-    return mem_realloc(items, *cap * sizeof(void *));
-}
-
 void *plan_array_grow(struct sieve_delivery *d, const void *items, size_t n, size_t more, size_t size)
 {
-    void *grown = arena_alloc(&d->arena, (n + more) * size);
+    void *grown = arena_array(&d->arena, n + more, size);
     return n ? memcpy(grown, items, n * size) : grown;
 }
 
@@ -38,7 +30,7 @@ struct visit *plan_visit_add(struct sieve_delivery *d, struct visit *parent)
     struct visit *v = arena_alloc(&d->arena, sizeof *v);
     *v = (struct visit){.target = d->next, .parent = parent, .depth = parent ? parent->depth + 1 : 0};
     v->fate = &v->own_fate;
-    d->visits = array_grow(d->visits, d->visit_n, &d->visit_cap);
+    ARRAY_GROW(d->visits, d->visit_n, d->visit_cap, 4);
     d->visits[d->visit_n++] = v;
     return v;
 }
@@ -46,7 +38,7 @@ struct visit *plan_visit_add(struct sieve_delivery *d, struct visit *parent)
 struct plan_body *plan_body_add(struct sieve_delivery *d)
 {
     struct plan_body *b = arena_alloc(&d->arena, sizeof *b);
-    d->bodies = array_grow(d->bodies, d->body_n, &d->body_cap);
+    ARRAY_GROW(d->bodies, d->body_n, d->body_cap, 4);
     d->bodies[d->body_n++] = b;
     b->number = (unsigned)d->body_n;
     b->delivery = d;
