@@ -2,7 +2,7 @@
 #include "node/core/runtime/disk_space.h"
 #include "node/core/runtime/body_source.h"
 #include "base/clock.h"
-#include "node/mailbox/search/texts/account_search.h"
+#include "node/mailbox/search/texts/lookup.h"
 #include "node/mailbox/search/texts/attached.h"
 #include "node/core/sandbox/child.h"
 #include "node/core/sandbox/parsers.h"
@@ -181,11 +181,11 @@ static void indexer_restart(struct bench *b, uint64_t reserve)
     b->indexer = indexer_new(&b->services, reserve, b->metrics);
 }
 
-static struct account_search *search(struct bench *b, const char *text)
+static struct text_lookup *search(struct bench *b, const char *text)
 {
-    struct account_search *s =
-        account_search_new(&b->services, b->account, &(struct fts_term){FTS_BODY, TEXT_EXACT, slice_str(text)}, 1);
-    while (account_search_step(s))
+    struct text_lookup *s =
+        text_lookup_new(&b->services, b->account, &(struct fts_term){FTS_BODY, TEXT_EXACT, slice_str(text)}, 1);
+    while (s->ops->step(s))
         continue;
     return s;
 }
@@ -193,11 +193,11 @@ static struct account_search *search(struct bench *b, const char *text)
 /* The documents that have the text. */
 static unsigned hits(struct bench *b, const char *text, enum fts_part part)
 {
-    struct account_search *s = search(b, text);
+    struct text_lookup *s = search(b, text);
     unsigned n = 0;
     for (uint64_t content = 1; content <= 10000; content++) /* more than any test delivers */
-        n += fts_search_verdict(account_search_result(s), 0, content, part) == FTS_YES;
-    account_search_free(&s);
+        n += s->ops->verdict(s, 0, content, part == FTS_ATTACHED) == FTS_YES;
+    text_lookup_free(&s);
     return n;
 }
 
@@ -209,7 +209,7 @@ static unsigned indexed(struct bench *b)
 /* The messages of a mailbox in the map, which must agree with the store. */
 static unsigned mapped(struct bench *b, const char *name)
 {
-    struct account_search *s = search(b, "x");
+    struct text_lookup *s = search(b, "x");
     struct store_view *v;
     struct store_mailbox box;
     struct store_message m;
@@ -217,13 +217,13 @@ static unsigned mapped(struct bench *b, const char *name)
     unsigned n = 0;
     assert_int_equal(store_view_open(b->fx.s, &v), 0);
     assert_int_equal(store_mailbox_find(v, b->account, slice_str(name), &box), 0);
-    account_search_enter(s, box.id, box.uidvalidity);
-    for (uint32_t uid; account_search_next(s, &uid, &content); n++) {
+    s->ops->enter(s, box.id, box.uidvalidity);
+    for (uint32_t uid; s->ops->next(s, &uid, &content); n++) {
         assert_int_equal(store_message_get(v, box.id, uid, &m), 0);
         assert_int_equal(m.email_id, content);
     }
     store_view_close(&v);
-    account_search_free(&s);
+    text_lookup_free(&s);
     return n;
 }
 

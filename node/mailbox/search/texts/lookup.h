@@ -1,4 +1,5 @@
-/* An account_search behind the interface that protocol code uses. */
+/* One search in the full-text index of one account. It cannot fail: without a usable index, every verdict is FTS_UNKNOWN. Corruption
+ * is reported to the indexer. One thread at a time. */
 #ifndef NODE_SEARCH_TEXTS_LOOKUP_H
 #define NODE_SEARCH_TEXTS_LOOKUP_H
 
