@@ -18,6 +18,12 @@ struct attached {
     char folder[PATH_ROOM - 100];
 };
 
+static const char *path_in(const struct attached *a, const char *name, char path_r[PATH_ROOM])
+{
+    snprintf(path_r, PATH_ROOM, "%s/%s", a->folder, name);
+    return path_r;
+}
+
 /* Identifies the libraries that decode text. Another value would discard all stored text. */
 static uint64_t libraries_mark(void)
 {
@@ -45,7 +51,7 @@ static uint64_t stored_mark(const struct attached *a)
 {
     char path[PATH_ROOM];
     uint8_t mark[8];
-    snprintf(path, sizeof path, "%s/done", a->folder);
+    path_in(a, "done", path);
     return file_read_start(AT_FDCWD, path, mark, sizeof mark) == sizeof mark ? get_le64(mark)
                                                                              : (uint64_t)clock_wall_ms();
 }
@@ -141,8 +147,8 @@ static void folders_make(const struct attached *a, const char *path)
 static int file_write(const struct attached *a, const char *path, struct slice octets)
 {
     char new[PATH_ROOM];
-    snprintf(new, sizeof new, "%s/new", a->folder);
-    return file_replace_at(AT_FDCWD, new, AT_FDCWD, path, octets, FILE_UNSYNCED) ? ERR_IO : 0;
+    folders_make(a, path);
+    return file_replace_at(AT_FDCWD, path_in(a, "new", new), AT_FDCWD, path, octets, FILE_UNSYNCED) ? ERR_IO : 0;
 }
 
 int attached_add(const struct attached *a, const struct body_hash *hash, struct slice text)
@@ -155,114 +161,78 @@ int attached_add(const struct attached *a, const struct body_hash *hash, struct 
     buf_append_slice(&b, text);
     put_le64(b.base + b.start + AT_SUM, checksum64(slice_from(buf_slice(&b), AT_BITS)));
     path_of(a, hash, path);
-    folders_make(a, path);
     int r = file_write(a, path, buf_slice(&b));
     buf_close(&b);
     return r;
 }
 
-static void path_done(const struct attached *a, char path[PATH_ROOM])
-{
-    snprintf(path, PATH_ROOM, "%s/done", a->folder);
-}
-
-static void path_cold_done(const struct attached *a, char path[PATH_ROOM])
-{
-    snprintf(path, PATH_ROOM, "%s/done-cold", a->folder);
-}
-
-static void path_deferred(const struct attached *a, char path[PATH_ROOM])
-{
-    snprintf(path, PATH_ROOM, "%s/deferred", a->folder);
-}
-
 bool attached_any(const struct attached *a)
 {
     char path[PATH_ROOM];
-    path_done(a, path);
-    return access(path, F_OK) == 0;
+    return access(path_in(a, "done", path), F_OK) == 0;
 }
 
 void attached_end(const struct attached *a)
 {
     char path[PATH_ROOM];
-    path_done(a, path);
-    (void)unlink(path);
-    path_cold_done(a, path);
-    (void)unlink(path);
-    path_deferred(a, path);
-    (void)unlink(path);
+    (void)unlink(path_in(a, "done", path));
+    (void)unlink(path_in(a, "done-cold", path));
+    (void)unlink(path_in(a, "deferred", path));
     (void)rmdir(a->folder);
 }
 
-static uint64_t position_read(const struct attached *a, const char *path)
+static uint64_t position_read(const struct attached *a, const char *name)
 {
-    struct bytes *b = file_read(a, path, HEAD);
+    char path[PATH_ROOM];
+    struct bytes *b = file_read(a, path_in(a, name, path), HEAD);
     uint64_t done = b && b->n == HEAD ? get_le64(b->p + AT_SUM) : 0;
     bytes_unref(&b);
     return done;
 }
 
-static void position_write(const struct attached *a, const char *path, uint64_t email_id)
+static int progress_write(const struct attached *a, const char *name, uint64_t email_id, struct slice hashes)
 {
     struct buf b = {0};
-    folders_make(a, path);
+    char path[PATH_ROOM];
     buf_put_u64(&b, a->mark);
     buf_put_u64(&b, email_id);
-    buf_put_u32(&b, 0);
-    (void)file_write(a, path, buf_slice(&b)); /* else some are looked at again */
+    buf_put_bytes(&b, hashes);
+    int r = file_write(a, path_in(a, name, path), buf_slice(&b));
     buf_close(&b);
+    return r;
 }
 
 uint64_t attached_done(const struct attached *a)
 {
-    char path[PATH_ROOM];
-    path_done(a, path);
-    return position_read(a, path);
+    return position_read(a, "done");
 }
 
 void attached_done_set(const struct attached *a, uint64_t email_id)
 {
-    char path[PATH_ROOM];
-    path_done(a, path);
-    position_write(a, path, email_id);
+    (void)progress_write(a, "done", email_id, SLICE_LITERAL("")); /* else some are looked at again */
 }
 
 uint64_t attached_cold_done(const struct attached *a)
 {
-    char path[PATH_ROOM];
-    path_cold_done(a, path);
-    return position_read(a, path);
+    return position_read(a, "done-cold");
 }
 
 void attached_cold_done_set(const struct attached *a, uint64_t email_id)
 {
-    char path[PATH_ROOM];
-    path_cold_done(a, path);
-    position_write(a, path, email_id);
+    (void)progress_write(a, "done-cold", email_id, SLICE_LITERAL(""));
 }
 
 void attached_deferred(const struct attached *a, struct buf *hashes)
 {
     char path[PATH_ROOM];
-    path_deferred(a, path);
-    struct bytes *b = file_read(a, path, SIZE_MAX);
+    struct bytes *b = file_read(a, path_in(a, "deferred", path), SIZE_MAX);
     buf_append_slice(hashes, slice_from(bytes_slice(b), HEAD));
     bytes_unref(&b);
 }
 
 int attached_deferred_set(const struct attached *a, struct slice hashes)
 {
-    struct buf b = {0};
-    char path[PATH_ROOM];
-    path_deferred(a, path);
-    folders_make(a, path);
-    buf_put_u64(&b, a->mark);
-    buf_put_u64(&b, 0);
-    buf_put_bytes(&b, hashes);
-    int r = file_write(a, path, buf_slice(&b));
-    buf_close(&b);
-    return r;
+    return progress_write(a, "deferred", 0, hashes);
 }
 
 /* ---- those that nobody needs ---- */
