@@ -152,11 +152,6 @@ static void changes_read(struct indexer *i, struct indexed_account *a)
     a->has_added = false;
 }
 
-static void survey_add(void *arg, uint64_t account)
-{
-    record_of(arg, account)->is_changed = true;
-}
-
 static void survey_file(void *arg, uint64_t account)
 {
     struct indexed_account *a = record_of(arg, account);
@@ -173,7 +168,7 @@ static void survey(struct indexer *i)
         return;
     }
     for (uint64_t account = 0; (account = store_account_next(v, account)) != 0;)
-        survey_add(i, account);
+        record_of(i, account)->is_changed = true;
     store_view_close(&v);
     texts_each(i->services->texts, survey_file, i);
     for (size_t n = 0; n < i->places.n; n++) {

@@ -53,11 +53,6 @@ struct answer {
     struct buf bytes;
 };
 
-static void value_append(struct buf *out, const struct bytes *value)
-{
-    buf_put_bytes(out, bytes_slice(value));
-}
-
 static void answer_work(struct compute_job *job)
 {
     struct answer *a = container_of(job, struct answer, job);
@@ -71,8 +66,8 @@ static void answer_work(struct compute_job *job)
         cold_index_add(x, &hash, slice_make(NULL, 0));
         struct cold_entry e;
         cold_index_get(x, &hash, &e);
-        value_append(&a->bytes, e.header);
-        value_append(&a->bytes, e.preview);
+        buf_put_bytes(&a->bytes, bytes_slice(e.header));
+        buf_put_bytes(&a->bytes, bytes_slice(e.preview));
         cold_entry_close(&e);
         if (clock_steady_ms() > end_ms)
             break;
