@@ -14,16 +14,6 @@ struct stage {
     bool packer;
 };
 
-static void name_feed(struct stage *s, struct slice octets)
-{
-    body_hasher_feed(&s->name, octets);
-}
-
-static void name_end(struct stage *s, struct stage_result *r)
-{
-    r->name = body_hasher_end(&s->name);
-}
-
 static void came_feed(struct stage *s, struct slice octets)
 {
     size_t skip = s->ours < octets.n ? (size_t)s->ours : octets.n;
@@ -31,45 +21,6 @@ static void came_feed(struct stage *s, struct slice octets)
     if (s->delivery)
         fingerprint_feed(&s->came, slice_from(octets, skip));
 }
-
-static void came_end(struct stage *s, struct stage_result *r)
-{
-    if (s->delivery)
-        r->came = fingerprint_end(&s->came);
-}
-
-static void summary_feed(struct stage *s, struct slice octets)
-{
-    mime_summary_feed(s->summary, octets);
-}
-
-static void summary_end(struct stage *s, struct stage_result *r)
-{
-    mime_summary_end(s->summary, &r->summary);
-}
-
-static void record_feed(struct stage *s, struct slice octets)
-{
-    blob_encode_block(&s->record, octets);
-}
-
-/* After the name. */
-static void record_end(struct stage *s, struct stage_result *r)
-{
-    if (!s->parted)
-        r->record = blob_encode_end(&s->record, &r->name);
-}
-
-static const struct reader_ops {
-    void (*feed)(struct stage *s, struct slice octets);
-    void (*end)(struct stage *s, struct stage_result *r);
-} readers[] = {
-    {name_feed, name_end},
-    {came_feed, came_end},
-    {summary_feed, summary_end},
-    {record_feed, record_end},
-};
-enum { READERS = sizeof readers / sizeof readers[0] };
 
 struct stage *stage_new(uint64_t ours, struct fingerprint *came)
 {
@@ -106,10 +57,12 @@ void stage_free(struct stage **sp)
 
 void stage_feed(struct stage *s, struct slice octets)
 {
-    if (s->packer)
-        record_feed(s, octets);
-    for (size_t i = 0; i < READERS && !s->packer; i++)
-        readers[i].feed(s, octets);
+    if (!s->packer) {
+        body_hasher_feed(&s->name, octets);
+        came_feed(s, octets);
+        mime_summary_feed(s->summary, octets);
+    }
+    blob_encode_block(&s->record, octets);
 }
 
 uint64_t stage_held(const struct stage *s)
@@ -126,9 +79,12 @@ void stage_blocks_take(struct stage *s, struct blob_encoder *e_r)
 
 void stage_end(struct stage *s, struct stage_result *r)
 {
-    *r = (struct stage_result){0};
-    for (size_t i = 0; i < READERS; i++)
-        readers[i].end(s, r);
+    *r = (struct stage_result){.name = body_hasher_end(&s->name)};
+    if (s->delivery)
+        r->came = fingerprint_end(&s->came);
+    mime_summary_end(s->summary, &r->summary);
+    if (!s->parted)
+        r->record = blob_encode_end(&s->record, &r->name);
 }
 
 void stage_result_close(struct stage_result *r)
