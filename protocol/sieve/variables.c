@@ -14,10 +14,14 @@ enum { SLOT_CASE = SLOT_OWN, SLOT_FIRST_CASE, SLOT_QUOTE, SLOT_URL, SLOT_LENGTH,
 enum { CASE_LOWER = 1, CASE_UPPER };
 enum { QUOTE_WILDCARD = 1, QUOTE_REGEX };
 
+struct value {
+    struct buf text;
+    bool truncated; /* it lacks the end of some text from the message */
+};
+
 struct global {
     const struct sieve_variable *declaration;
-    struct buf value;
-    bool truncated;
+    struct value value;
 };
 
 struct sieve_values {
@@ -25,8 +29,7 @@ struct sieve_values {
     uint32_t match_ends[SIEVE_MATCH_VALUES];
     bool match_truncated[SIEVE_MATCH_VALUES];
     struct {
-        struct buf local;
-        bool truncated;
+        struct value local;
         size_t global; /* the index in run->stage.globals */
     } variables[];
 };
@@ -79,7 +82,7 @@ void sieve_variables_close(struct sieve_run *run)
     if (!frame->values)
         return;
     for (size_t i = 0; i < frame->script->variable_count; i++)
-        buf_close(&frame->values->variables[i].local);
+        buf_close(&frame->values->variables[i].local.text);
     buf_close(&frame->values->match_text);
     mem_free(frame->values);
 }
@@ -89,11 +92,11 @@ void sieve_globals_close(struct sieve_run *run)
     size_t count;
     struct global *globals = globals_of(run, &count);
     for (size_t i = 0; i < count; i++)
-        buf_close(&globals[i].value);
+        buf_close(&globals[i].value.text);
     buf_close(&run->stage.globals);
 }
 
-struct buf *sieve_variable(struct sieve_run *run, uint32_t index)
+static struct value *value_of(struct sieve_run *run, uint32_t index)
 {
     const struct sieve_frame *frame = sieve_frame(run);
     size_t count;
@@ -102,14 +105,9 @@ struct buf *sieve_variable(struct sieve_run *run, uint32_t index)
     return &frame->values->variables[index].local;
 }
 
-/* Whether the variable lacks the end of some text from the message. */
-static bool *truncated_of(struct sieve_run *run, uint32_t index)
+struct buf *sieve_variable(struct sieve_run *run, uint32_t index)
 {
-    const struct sieve_frame *frame = sieve_frame(run);
-    size_t count;
-    if (frame->script->variables[index].global)
-        return &globals_of(run, &count)[frame->values->variables[index].global].truncated;
-    return &frame->values->variables[index].truncated;
+    return &value_of(run, index)->text;
 }
 
 void sieve_match_values_set(struct sieve_run *run, struct slice text, const struct sieve_captures *captures)
@@ -134,7 +132,7 @@ void sieve_match_values_set(struct sieve_run *run, struct slice text, const stru
 static struct slice fragment_value(struct sieve_run *run, const struct sieve_fragment *fragment)
 {
     if (fragment->kind == FRAGMENT_VARIABLE) {
-        run->progress.truncated |= *truncated_of(run, fragment->index);
+        run->progress.truncated |= value_of(run, fragment->index)->truncated;
         return buf_slice(sieve_variable(run, fragment->index));
     }
     const struct sieve_values *values = sieve_frame(run)->values;
@@ -226,7 +224,7 @@ static bool set_compile(struct sieve_compiler *c, struct sieve_op *op)
 /* Stores the text in the operation's variable, and applies the modifiers. */
 static enum sieve_outcome assign(struct sieve_run *run, const struct sieve_op *op, struct slice text)
 {
-    *truncated_of(run, op->operand) =
+    value_of(run, op->operand)->truncated =
         !sieve_op_has(op, SLOT_LENGTH) && (run->progress.truncated || (sieve_tainted(run) && text.n > value_max(run)));
     text = sieve_text_cut(text, value_max(run));
     struct buf *value = sieve_variable(run, op->operand);
