@@ -1,7 +1,7 @@
 /* The helper's side: rebuilds each operation as a script of its own, and runs that. The requests are trusted. */
 #include "protocol/sieve/helper_request.h"
 
-#include "base/lru.h"
+#include "protocol/sieve/cache.h"
 
 enum { TURN_STEPS = SIEVE_STEPS_PER_MS, CACHE_BYTES = 32 * 1024 * 1024 };
 
@@ -22,20 +22,9 @@ struct helper {
 
 static struct lru cache; /* of operations with constant keys, so that a regular expression is compiled once */
 
-static void *script_ref(void *script)
-{
-    return sieve_script_ref(script);
-}
-
-static void script_unref(void *script)
-{
-    sieve_script_unref(&(struct sieve_script *){script});
-}
-
 static void cache_init(void)
 {
-    static const struct lru_values scripts = {.ref = script_ref, .unref = script_unref};
-    lru_init(&cache, (struct lru_config){.values = &scripts, .weight_max = CACHE_BYTES});
+    sieve_cache_init(&cache, CACHE_BYTES);
 }
 
 static void arguments_read(struct reader *in, struct arena *a, struct sieve_op *op)

@@ -1,14 +1,14 @@
 /* mailctl sieve forwards: the targets of forwards, and of redirect and notify in the scripts that run. Each request
  * scans one page of owners on the compute pool, one owner in each turn. */
 #include "base/domain_part.h"
-#include "node/identity/access/access_walk.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/sieve.h"
 #include "node/admin/steps.h"
-#include "node/transport/delivery/sieve/operator.h"
-#include "node/transport/delivery/sieve/cache.h"
 #include "node/core/runtime/address.h"
+#include "node/identity/access/access_walk.h"
+#include "node/transport/delivery/sieve/operator.h"
+#include "protocol/sieve/cache.h"
 #include "store/domain_place.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* The cache of compiled scripts, and the scripts that the operator's settings become. */
-#include "node/transport/delivery/sieve/cache.h"
 #include "node/transport/delivery/sieve/operator.h"
+#include "protocol/sieve/cache.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 #ifndef NODE_DELIVERY_SIEVE_SEQUENCE_H
 #define NODE_DELIVERY_SIEVE_SEQUENCE_H
 
-#include "node/transport/delivery/sieve/cache.h"
+#include "protocol/sieve/cache.h"
 #include "store/sieve.h"
 
 enum sieve_position {

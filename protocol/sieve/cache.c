@@ -1,4 +1,4 @@
-#include "node/transport/delivery/sieve/cache.h"
+#include "protocol/sieve/cache.h"
 
 static void *script_ref(void *script)
 {

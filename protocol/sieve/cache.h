@@ -1,12 +1,12 @@
 /* An LRU cache of compiled scripts, by their version in the metadata store. A version never names another text, so entries need
  * no invalidation. Any thread. */
-#ifndef NODE_DELIVERY_SIEVE_CACHE_H
-#define NODE_DELIVERY_SIEVE_CACHE_H
+#ifndef SIEVE_CACHE_H
+#define SIEVE_CACHE_H
 
 #include "base/lru.h"
 #include "protocol/sieve/sieve.h"
 
-/* The owner calls lru_close. lru_weight is the memory in use, in bytes. */
+/* The owner calls lru_close, and may use lru_get and lru_add for keys of its own. lru_weight is the memory in use, in bytes. */
 void sieve_cache_init(struct lru *c, size_t bytes_max);
 /* A new reference, or NULL. */
 struct sieve_script *sieve_cache_get(struct lru *c, uint64_t version);
