@@ -37,11 +37,6 @@ static enum sieve_outcome score_next(struct sieve_run *run, const struct sieve_o
     return SIEVE_TRUE;
 }
 
-static enum sieve_outcome spamtest_run(struct sieve_run *run, const struct sieve_op *op)
-{
-    return sieve_match_values(run, op, score_next);
-}
-
 static const struct sieve_tag percent_tags[] = {{"percent", EXT_SPAMTESTPLUS, SLOT_PERCENT, ARG_NONE, 0}, {0}};
 
 const struct sieve_command sieve_environment_commands[] = {
@@ -49,6 +44,7 @@ const struct sieve_command sieve_environment_commands[] = {
      .parameters = {{"item name", SLOT_NAMES, ARG_STRING, false}, {"key list", SLOT_KEYS, ARG_LIST, false}},
      .compile = sieve_matching_compile, .run = environment_run},
     {"spamtest", EXT_SPAMTEST, .test = true, .needs = SIEVE_NEEDS_SPAM_SCORE, .tags = {sieve_match_tags, percent_tags},
-     .parameters = {{"value", SLOT_KEYS, ARG_STRING, false}}, .compile = sieve_matching_compile, .run = spamtest_run},
+     .parameters = {{"value", SLOT_KEYS, ARG_STRING, false}}, .compile = sieve_matching_compile,
+     .run = sieve_source_run, .source = score_next},
     {0},
 };

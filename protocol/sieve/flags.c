@@ -169,11 +169,6 @@ static enum sieve_outcome flag_next(struct sieve_run *run, const struct sieve_op
     return SIEVE_AGAIN;
 }
 
-static enum sieve_outcome hasflag_run(struct sieve_run *run, const struct sieve_op *op)
-{
-    return sieve_match_values(run, op, flag_next);
-}
-
 #define CHANGE_PARAMETERS                                                                                              \
     {                                                                                                                  \
         {"variable name", SLOT_VARIABLE, ARG_NAME, true},                                                              \
@@ -188,6 +183,6 @@ const struct sieve_command sieve_flag_commands[] = {
     {"removeflag", EXT_IMAP4FLAGS, .parameters = CHANGE_PARAMETERS, .compile = change_compile, .run = removeflag_run},
     {"hasflag", EXT_IMAP4FLAGS, .test = true, .tags = {sieve_match_tags},
      .parameters = {{"variable list", SLOT_VARIABLE, ARG_NAMES, true}, {"flag list", SLOT_KEYS, ARG_LIST, false}},
-     .compile = hasflag_compile, .run = hasflag_run},
+     .compile = hasflag_compile, .run = sieve_source_run, .source = flag_next},
     {0},
 };

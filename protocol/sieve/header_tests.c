@@ -154,11 +154,6 @@ static enum sieve_outcome address_next(struct sieve_run *run, const struct sieve
     return part_select(run, op, addresses.v[item], value_r);
 }
 
-static enum sieve_outcome address_run(struct sieve_run *run, const struct sieve_op *op)
-{
-    return sieve_match_values(run, op, address_next);
-}
-
 static bool envelope_compile(struct sieve_compiler *c, struct sieve_op *op)
 {
     const struct sieve_arg *names = sieve_op_arg(op, SLOT_NAMES);
@@ -208,11 +203,6 @@ static enum sieve_outcome envelope_next(struct sieve_run *run, const struct siev
         address.domain = slice_from(address.all, (size_t)(at - address.all.p) + 1);
     }
     return part_select(run, op, address, value_r);
-}
-
-static enum sieve_outcome envelope_run(struct sieve_run *run, const struct sieve_op *op)
-{
-    return sieve_match_values(run, op, envelope_next);
 }
 
 /* ---- exists and size ---- */
@@ -277,10 +267,10 @@ const struct sieve_command sieve_header_commands[] = {
      .compile = header_compile, .run = header_run},
     {"address", .test = true, .tags = {sieve_match_tags, part_tags, sieve_index_tags, mime_tags},
      .parameters = {{"header list", SLOT_NAMES, ARG_LIST, false}, {"key list", SLOT_KEYS, ARG_LIST, false}},
-     .compile = address_compile, .run = address_run},
+     .compile = address_compile, .run = sieve_source_run, .source = address_next},
     {"envelope", EXT_ENVELOPE, .needs = SIEVE_NEEDS_ENVELOPE, .test = true, .tags = {sieve_match_tags, part_tags},
      .parameters = {{"envelope part", SLOT_NAMES, ARG_LIST, false}, {"key list", SLOT_KEYS, ARG_LIST, false}},
-     .compile = envelope_compile, .run = envelope_run},
+     .compile = envelope_compile, .run = sieve_source_run, .source = envelope_next},
     {"exists", .test = true, .tags = {mime_tags}, .parameters = {{"header list", SLOT_NAMES, ARG_LIST, false}},
      .compile = sieve_fields_compile, .run = exists_run},
     {"size", .test = true, .tags = {size_tags}, .parameters = {{"limit", SLOT_LIMIT, ARG_NUMBER, false}},

@@ -152,6 +152,11 @@ enum sieve_outcome sieve_match_values(struct sieve_run *run, const struct sieve_
     return outcome == SIEVE_FALSE && !m->counted ? SIEVE_AGAIN : outcome;
 }
 
+enum sieve_outcome sieve_source_run(struct sieve_run *run, const struct sieve_op *op)
+{
+    return sieve_match_values(run, op, op->command->source);
+}
+
 enum sieve_outcome sieve_match_single(struct sieve_run *run, const struct sieve_op *op, struct slice value)
 {
     if (op->matching->type == MATCH_COUNT)

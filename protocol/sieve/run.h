@@ -248,11 +248,10 @@ enum sieve_outcome sieve_part_text(struct sieve_run *run);
 
 /* ---- match.c ---- */
 
-/* Gives the next value of a test, which must stay valid until the next call (SIEVE_TRUE), or says that there are no more
- * (SIEVE_FALSE). Any other outcome is passed on. */
-typedef enum sieve_outcome sieve_source(struct sieve_run *run, const struct sieve_op *op, struct slice *value_r);
 /* A whole test: compares each value with each key, or counts the values. */
 enum sieve_outcome sieve_match_values(struct sieve_run *run, const struct sieve_op *op, sieve_source *source);
+/* The same with op->command->source, as the `run` of a test. */
+enum sieve_outcome sieve_source_run(struct sieve_run *run, const struct sieve_op *op);
 /* The same for one value, which is the same in each call. For :count it counts as one unless it is empty. */
 enum sieve_outcome sieve_match_single(struct sieve_run *run, const struct sieve_op *op, struct slice value);
 /* Compares one value with the keys. Call it with the same value until it returns something other than SIEVE_AGAIN. */

@@ -109,6 +109,10 @@ enum sieve_outcome {
 
 enum { SIEVE_TAG_TABLES = 4, SIEVE_PARAMETERS_MAX = 3 };
 
+/* Gives the next value of a test, which must stay valid until the next call (SIEVE_TRUE), or says that there are no more
+ * (SIEVE_FALSE). Any other outcome is passed on. */
+typedef enum sieve_outcome sieve_source(struct sieve_run *run, const struct sieve_op *op, struct slice *value_r);
+
 struct sieve_command {
     const char *name; /* NULL ends a table */
     enum sieve_extension extension;
@@ -120,6 +124,7 @@ struct sieve_command {
     bool (*compile)(struct sieve_compiler *c, struct sieve_op *op);
     /* One call does a bounded amount of work. NULL for a declaration. */
     enum sieve_outcome (*run)(struct sieve_run *run, const struct sieve_op *op);
+    sieve_source *source; /* for sieve_source_run */
 };
 
 enum sieve_match_type { MATCH_IS, MATCH_CONTAINS, MATCH_MATCHES, MATCH_REGEX, MATCH_VALUE, MATCH_COUNT };

@@ -303,11 +303,6 @@ static enum sieve_outcome string_next(struct sieve_run *run, const struct sieve_
     return value_r->n == 0 && op->matching->type == MATCH_COUNT ? SIEVE_AGAIN : SIEVE_TRUE;
 }
 
-static enum sieve_outcome string_run(struct sieve_run *run, const struct sieve_op *op)
-{
-    return sieve_match_values(run, op, string_next);
-}
-
 static const struct sieve_tag modifier_tags[] = {
     {"lower", EXT_BASE, SLOT_CASE, ARG_NONE, CASE_LOWER},
     {"upper", EXT_BASE, SLOT_CASE, ARG_NONE, CASE_UPPER},
@@ -331,6 +326,6 @@ const struct sieve_command sieve_variable_commands[] = {
      .compile = set_compile, .run = set_run},
     {"string", EXT_VARIABLES, .test = true, .tags = {sieve_match_tags},
      .parameters = {{"source", SLOT_NAMES, ARG_LIST, false}, {"key list", SLOT_KEYS, ARG_LIST, false}},
-     .compile = sieve_matching_compile, .run = string_run},
+     .compile = sieve_matching_compile, .run = sieve_source_run, .source = string_next},
     {0},
 };
