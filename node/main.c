@@ -44,7 +44,7 @@ static const char help[] =
     "  maild skip [INDEX.PLACE] Use when every node exits with \"apply failed\" at each start. Shows the log command\n"
     "                           that fails on this stopped node; given that command's number, skips it.\n"
     "  maild reset [--yes]      Prepare a stopped node to rejoin a cluster. Changes nothing without --yes.\n"
-    "  maild restore DIRECTORY  Create a new cluster from a backup (mailctl backup), with this as its first node.\n"
+    "  maild restore DIRECTORY  Create a new cluster from a backup, with this as its first node.\n"
     "        [--point TIME]     The restore point (default: the newest).\n"
     "        [--keep-cold]      Leave cold mail in its bucket, instead of restoring it to this disk.\n"
     "        [--key-file FILE]  For an encrypted backup: the output of mailctl storage key export.\n"

@@ -43,7 +43,7 @@ static inline bool admin_is_member(const struct admin_host *h)
 }
 #define ADMIN_GIVEN_UP_HINT                                                                                            \
     "to bring it back, run maild reset and rejoin the cluster. If it has mail that the cluster lacks, save that "      \
-    "first with mailctl backup; see QUORUM LOSS in maild(8)"
+    "first with mailctl backup run; see QUORUM LOSS in maild(8)"
 
 /* ---- for handlers ---- */
 

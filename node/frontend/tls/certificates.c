@@ -2,12 +2,23 @@
 
 #include "base/base64.h"
 #include "base/hash.h"
-#include "base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 static const char lets_encrypt[] = "https://acme-v02.api.letsencrypt.org/directory";
+
+static struct slice word_take(struct slice *rest)
+{
+    size_t n = 0;
+    while (rest->n && rest->p[0] <= ' ')
+        *rest = slice_from(*rest, 1);
+    while (n < rest->n && rest->p[n] > ' ')
+        n++;
+    struct slice word = slice_first(*rest, n);
+    *rest = slice_from(*rest, n + 1);
+    return word;
+}
 
 /* ---- the wish ---- */
 
@@ -93,7 +104,7 @@ int certificates_wish_parse(struct slice text, struct certificates_wish *w, stru
     bool agreed = false;
     *w = (struct certificates_wish){.mark = checksum64(text)};
     snprintf(w->directory, sizeof w->directory, "%s", lets_encrypt);
-    while ((word = slice_token(&rest, "")).n > 0) {
+    while ((word = word_take(&rest)).n > 0) {
         const char *wrong = word_read(word, w, &agreed);
         if (wrong)
             return err_set(e, ERR_INVALID, "certificates: %.*s: %s", (int)slice_first(word, 100).n,
@@ -156,7 +167,7 @@ int certificates_eab_parse(struct slice text, struct certificates_eab *b, struct
 {
     bool valid = true;
     *b = (struct certificates_eab){0};
-    for (struct slice word; valid && (word = slice_token(&text, "")).n > 0;) {
+    for (struct slice word; valid && (word = word_take(&text)).n > 0;) {
         size_t equals = slice_find(word, '=');
         struct slice key = slice_first(word, equals), value = slice_from(word, equals + 1);
         if (slice_eq(key, SLICE_LITERAL("password")))
@@ -178,9 +189,9 @@ bool certificates_account_get(struct store_view *v, struct certificates_account 
     struct slice text;
     if (store_setting_get(v, SLICE_LITERAL("acme.account"), &text))
         return false;
-    a->directory = slice_token(&text, "");
-    a->thumbprint = slice_token(&text, "");
-    a->key = slice_token(&text, "");
+    a->directory = word_take(&text);
+    a->thumbprint = word_take(&text);
+    a->key = word_take(&text);
     return a->key.n > 0;
 }
 
@@ -222,7 +233,7 @@ int certificates_proof(struct store *s, struct slice token, struct buf *out)
 
 struct slice certificates_name_next(struct slice *names)
 {
-    return slice_token(names, "");
+    return word_take(names);
 }
 
 void certificate_setting(const char *name, char out[CERTIFICATE_SETTING_MAX])
@@ -247,7 +258,7 @@ void certificate_renewal_setting(const char *name, char out[CERTIFICATE_SETTING_
 
 static bool number_take(struct slice *rest, uint64_t *n_r)
 {
-    return slice_u64(slice_token(rest, ""), UINT64_MAX, n_r) == 0;
+    return slice_u64(word_take(rest), UINT64_MAX, n_r) == 0;
 }
 
 bool certificate_get(struct store_view *v, const char *name, struct certificate_kept *c)
@@ -260,7 +271,7 @@ bool certificate_get(struct store_view *v, const char *name, struct certificate_
         return false;
     c->due_ms = (int64_t)due;
     c->ends_ms = (int64_t)ends;
-    c->key = slice_token(&text, "");
+    c->key = word_take(&text);
     c->chain = text;
     certificate_renewal_setting(name, setting);
     if (store_setting_get(v, slice_str(setting), &text) == 0 && number_take(&text, &chain_mark) &&

@@ -95,7 +95,7 @@ def pairing_starts_backups(t, a, b, clock, url):
     nightly, once = t.folder("nightly"), t.folder("once")
 
     def points(*words):
-        return [row["point"] for row in ask(b if words[0] == "storage" else a, *words)["points"]]
+        return [row["point"] for row in ask(a, *words)["points"]]
     b.ctl("backup", "set", "--endpoint", url, "--region", "here", "--bucket", "backup", "--access-key", "key", text="secret\n")
     for night in range(3):
         if night:
@@ -109,7 +109,7 @@ def pairing_starts_backups(t, a, b, clock, url):
     wait_for(lambda: ask(b, "backup", "bucket")["point"] != before, 60, "pairing starts no backup to the bucket", every=0.2)
     wait_for(lambda: len(points("backup", "list", nightly)) == 4, 60, "pairing starts no backup to the directory", every=0.2)
     holds_for(lambda: (len(points("backup", "list", nightly)), len(points("backup", "list", once))) == (4, 1), 6, "further backups")
-    check(len(points("backup", "list")) <= 3, "backups to the bucket do not end")  # the daily one may fall into the test
+    check(len(ask(b, "backup", "list")["points"]) <= 3, "backups to the bucket do not end")  # the daily one may fall into the test
     offline(a, "restore", nightly, "--point", points("backup", "list", nightly)[0])
     wait_problem(a, "domains-unconfirmed")
 

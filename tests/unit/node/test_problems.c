@@ -15,8 +15,8 @@ static const struct {
     const char *title, *advice, *command; /* of the advice: how it begins; title NULL: not shown */
     bool here, grave;
 } rows[] = {
-    {"unreachable", "unreachable", true, "n2 is unreachable", "The other nodes continue", "systemctl start maild",
-     false, false},
+    {"unreachable", "unreachable", true, "n2 is unreachable", "Start it, or check its", "systemctl start maild", false,
+     false},
     {"unreachable", "unreachable", false, "n2 is unreachable", "Start it. Mail service resumes",
      "systemctl start maild", false, true},
     {"no-leader", "no-leader", false, NULL, NULL, NULL, false, false}, /* the page's first words say it */

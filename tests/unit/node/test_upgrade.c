@@ -23,23 +23,24 @@ static void told(void **state)
         uint32_t newest;
         const char *last, *silent, *says;
     } cases[] = {
-        {1, {{"a", 1, 1}, {"b", 1, 1}, {"c", 1, 1}}, 1, "a", "", ""},
-        {1,
-         {{"a", 2, 1}, {"b", 1, 1}, {"c", 2, 1}},
-         2,
+        {7, {{"a", 7, 1}, {"b", 7, 1}, {"c", 7, 1}}, 7, "a", "", ""},
+        {7,
+         {{"a", 8, 1}, {"b", 7, 1}, {"c", 8, 1}},
+         8,
          "b",
          "",
-         "Format 2 cannot be enabled until all nodes support it: b has version 0.2"},
-        {1,
-         {{"a", 1, 1}, {"b", 3, 1}, {"c", 2, 0}},
-         3,
+         "Format 8 cannot be enabled until all nodes support it: b has version 0.2"},
+        {7,
+         {{"a", 7, 1}, {"b", 9, 1}, {"c", 8, 0}},
+         9,
          "a",
          "",
-         "Format 3 cannot be enabled until all nodes support it: a has version 0.2"},
-        {1, {{"a", 2, 1}, {"b", 2, 1}, {"c", 3, 1}}, 3, "a", "", "All nodes support format 2. "},
-        {1, {{"a", 2, 1}, {"?b", 2, 1}, {"c", 2, 1}}, 2, "a", "?b", "All nodes support format 2. "},
-        {2, {{"a", 2, 1}, {"b", 2, 1}, {"?late", 0, -1}}, 2, "a", "", ""}, /* invited */
-        {2, {{"a", 2, 1}, {"b", 2, 1}, {"", 0, 1}}, 2, "a", "", ""},       /* removed a moment ago */
+         "Format 9 cannot be enabled until all nodes support it: a has version 0.2"},
+        {7, {{"a", 8, 1}, {"b", 8, 1}, {"c", 9, 1}}, 9, "a", "", "All nodes support format 8. "},
+        {7, {{"a", 8, 1}, {"?b", 8, 1}, {"c", 8, 1}}, 8, "a", "?b", "All nodes support format 8. "},
+        {8, {{"a", 8, 1}, {"b", 8, 1}, {"?late", 0, -1}}, 8, "a", "", ""}, /* invited */
+        {8, {{"a", 8, 1}, {"b", 8, 1}, {"", 0, 1}}, 8, "a", "", ""},       /* removed a moment ago */
+        {6, {{"a", 8, 1}, {"b", 8, 1}, {"c", 8, 1}}, 8, "a", "", ""},      /* it finalizes by itself */
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
