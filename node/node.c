@@ -279,7 +279,7 @@ static int gate_open(struct node *n, struct err_detail *e)
     return 0;
 }
 
-static void gate_check(struct node *n)
+void node_gate_check(struct node *n)
 {
     struct err_detail e = {{0}};
     if (!n->gate.is_closed || !n->services.replication || n->stopping)
@@ -502,7 +502,7 @@ static void check(uv_timer_t *t)
     struct replication_now now = {0};
     if (blob_failed(n->services.blobs))
         fatal(n, ERR_IO, "message bodies can no longer be written or looked up");
-    gate_check(n);
+    node_gate_check(n);
     background_poll(n->background, ON_MAIN_LOOP, n);
     if (n->services.replication) {
         replication_now(n->services.replication, &now);

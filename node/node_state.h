@@ -108,6 +108,8 @@ void node_jobs_start(struct node *n);
 
 /* node_upgrade.c. Called regularly while the gate is closed. */
 void node_upgrade_tick(struct node *n);
+/* Takes a step of the upgrade, and starts the services once the store has a live format. */
+void node_gate_check(struct node *n);
 
 /* node_problems.c */
 void node_problems_report(struct node *n, const struct replication_now *now);

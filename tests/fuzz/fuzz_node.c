@@ -452,7 +452,6 @@ struct node *fuzz_node_start(const char *adopted_loop)
     loops[0] = &node->loop;
     network_forbid();
     ENSURE(node->admin_host.become_member(node, &e) == 0);
-    uv_walk(&node->loop.uv, handle_stop, NULL);
     member.id = 1;
     member.name = "one";
     member.address = "127.0.0.1:9";
@@ -463,6 +462,8 @@ struct node *fuzz_node_start(const char *adopted_loop)
     command.op_case = MERLION__COMMAND__OP_FORMAT_RAISE;
     command.format_raise = &raise;
     fuzz_node_commit(&command);
+    node_gate_check(node);
+    uv_walk(&node->loop.uv, handle_stop, NULL);
     return node;
 }
 

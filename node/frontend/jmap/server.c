@@ -40,10 +40,10 @@ const char *jmap_segment_take(struct jmap_context *x, struct slice *path)
 /* A plus sign stays, as in "image/svg+xml": the URL comes from a template, not from a form. */
 const char *jmap_parameter(struct jmap_context *x, const char *name)
 {
-    for (struct slice rest = x->request.http->query; rest.n;) {
-        struct slice pair = split_next(&rest, '&');
-        if (slice_eq(split_next(&pair, '='), slice_str(name)))
-            return decoded(x, pair);
+    for (struct slice rest = x->request.http->query; rest.n; rest = slice_from(rest, slice_find(rest, '&') + 1)) {
+        struct slice pair = slice_first(rest, slice_find(rest, '&'));
+        if (slice_eq(slice_first(pair, slice_find(pair, '=')), slice_str(name)))
+            return decoded(x, slice_from(pair, strlen(name) + 1));
     }
     return NULL;
 }

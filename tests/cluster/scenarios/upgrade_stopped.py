@@ -1,4 +1,4 @@
-"""Three killed nodes of 0.5.0 finalize by themselves and lose nothing, also if they are killed again or one of them is late, lost or too old.
+"""Three killed nodes of 0.5.0 finalize by themselves and lose nothing, also if they are killed again or one is late, lost or too old.
 
 releases/three-nodes/make describes the archive. The full form also tries each interruption alone, and random ones."""
 import contextlib
