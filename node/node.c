@@ -160,15 +160,6 @@ static void told(void *arg, uint64_t member, struct slice bytes)
     case TELL_LIMITS:
         debts_told(n->services.limits, rest, clock_steady_ms());
         break;
-    case TELL_READINESS:
-        readiness_told(n->readiness, member, rest);
-        break;
-    case TELL_WAYS:
-        ways_told(n->services.ways, member, rest);
-        break;
-    case TELL_READ_ONLY:
-        read_only_told(n->services.read_only.control, member, rest);
-        break;
     case TELL_REPACK:
         repacker_told(n->repacker, member, rest);
         break;
@@ -188,7 +179,6 @@ static void member_up(void *arg, uint64_t member)
     guesses_member_up(n->services.guesses, member);
     names_member_up(n->services.greys, member);
     crash_sync_member_up(n->crash_sync);
-    readiness_member_up(n->readiness, member);
 }
 
 static void committed(void *arg, int64_t us)
@@ -510,7 +500,6 @@ static void check(uv_timer_t *t)
         if (now.dead_n > 0 && n->services.queue) /* their leases are void */
             queue_wake(n->services.queue);
         trace_disk_full(n->services.trace, now.disk_full);
-        node_problems_report(n, &now);
     }
     bool synced = n->services.replication && !n->gate.is_closed && !now.syncing;
     indexer_set_ready(n->indexer, synced && now.level);
@@ -537,8 +526,10 @@ static void check(uv_timer_t *t)
     n->health.upgrade_waits = n->gate.waits[0] ? n->gate.waits : NULL;
     health_set(&n->health, n->services.replication != NULL, &now, n->serving == SERVING_OPEN, n->draining);
     queue_duty_check(n);
-    if (n->services.replication)
+    if (n->services.replication) {
         replication_listening(n->services.replication, n->serving == SERVING_OPEN && n->config->clients);
+        node_problems_report(n, &now);
+    }
     if (!n->told_ready && ((n->serving == SERVING_OPEN && now.writable) || !n->services.replication)) {
         n->told_ready = true;
         systemd_notify(SYSTEMD_READY);

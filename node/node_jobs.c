@@ -8,7 +8,6 @@
 #include "node/core/cluster/crash_sync.h"
 #include "node/core/cluster/debts.h"
 #include "node/core/cluster/names.h"
-#include "node/core/cluster/problems.h"
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/sandbox/parsers.h"
 #include "node/core/trace/audit_upload.h"
@@ -56,6 +55,7 @@
 #include "node/transport/inbound/checks/checks.h"
 #include "node/transport/outbound/queue/queue.h"
 #include "node/operations/maintenance/email_indexes.h"
+#include "replication/condition.h"
 
 static void tell(void *arg, uint64_t member, struct slice bytes)
 {
@@ -82,21 +82,22 @@ static int logins_run(struct background_job *job)
     struct node *n = job->state;
     if (logins_expiry_due(job->services))
         sessions_recheck(n->workers, job->services);
-    ldap_service_tick(job->services->ldap, &job->problems);
+    ldap_service_tick(job->services->ldap, &job->conditions);
     return 0;
 }
 
 static void sender_note(struct node *n, const struct replication_now *now)
 {
-    struct member_problems found = {0};
+    struct conditions found = {0};
     checks_problem(n->services.checks, &found);
     queue_problems(n->services.queue, &found);
     uptime_sender_note(n->uptime,
                        &(struct uptime_sender){.sends = n->config->queue_deliveries > 0 && !n->queue_rests,
                                                .has_quorum = now->writable,
                                                .is_read_only = services_read_only(&n->services) != READ_ONLY_OFF,
-                                               .codes = found.codes,
+                                               .has = conditions_set(&found),
                                                .delivered_ms = queue_last_delivery_ms(n->services.queue)});
+    conditions_close(&found);
 }
 
 static int probe_run(struct background_job *job)
@@ -104,7 +105,7 @@ static int probe_run(struct background_job *job)
     struct node *n = job->state;
     if (job->services->queue)
         sender_note(n, &job->now);
-    probe_tick(n->probe, &job->now, n->serving == SERVING_OPEN, &job->problems);
+    probe_tick(n->probe, &job->now, n->serving == SERVING_OPEN, &job->conditions);
     return 0;
 }
 
@@ -114,7 +115,7 @@ static int readiness_run(struct background_job *job)
     const bool could_send = n->could_send && !job->now.syncing && !job->now.stuck;
     const int serves =
         n->health.could_read << DUTY_READ | n->health.could_write << DUTY_WRITE | could_send << DUTY_OUTBOUND;
-    readiness_tick(n->readiness, (unsigned)serves, &job->problems);
+    readiness_tick(n->readiness, (unsigned)serves, &job->conditions);
     return 0;
 }
 
@@ -123,7 +124,7 @@ static int ways_run(struct background_job *job)
     struct node *n = job->state;
     const struct ways_node node = {n->serving == SERVING_OPEN, !n->health.not_read_ready, !n->health.not_ready,
                                    probe_is_witness(n->probe)};
-    ways_tick(job->services->ways, &job->now, &node, &job->problems);
+    ways_tick(job->services->ways, &job->now, &node, &job->conditions);
     return 0;
 }
 
@@ -134,7 +135,7 @@ static int pairing_run(struct background_job *job)
     const bool is_serving =
         n->serving == SERVING_OPEN && n->config->clients && replication_contact_epoch(s->replication) != 0;
     pairing_tick(s->pairing, (struct pairing_node){job->now.is_leader, is_serving, oidc_in_use(s->oidc)},
-                 &job->problems, &job->work_error);
+                 &job->conditions, &job->work_error);
     return 0;
 }
 
@@ -143,7 +144,7 @@ static int alerts_run(struct background_job *job)
     struct node *n = job->state;
     const struct alerts_node node = {n->draining, n->stopping, probe_sees_service(n->probe), n->health.not_ready,
                                      n->health.not_read_ready};
-    alerts_tick(n->alerts, &node, &job->problems);
+    alerts_tick(n->alerts, &node, &job->conditions);
     n->any_probe_passes = alerts_probe_passes(n->alerts);
     return 0;
 }

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/log_output.h"
 #include "node/transfer/backup/schedule.h"
-#include "node/core/cluster/problems.h"
 #include "node/core/cluster/turn.h"
 #include "node/identity/directory/oidc/service.h"
 #include "node/transport/inbound/checks/checks.h"
@@ -20,18 +19,20 @@
 #include "node/mailbox/search/indexer.h"
 #include "node/frontend/tls/acme/served.h"
 #include "node/frontend/tls/tls.h"
+#include "replication/report.h"
+#include "replication/condition.h"
 
-static void stall_problems(const struct node *n, struct member_problems *out)
+static void stall_problems(const struct node *n, struct conditions *out)
 {
     if (n->health.workers_hung)
-        member_problems_add(out, PROBLEM_WORKER_HUNG, "no answer from %u of its %u worker threads: restart the node",
-                            n->health.workers_hung, workers_count(n->workers));
+        condition_add(out, CONDITION_WORKER_HUNG, "no answer from %u of its %u worker threads: restart the node",
+                      n->health.workers_hung, workers_count(n->workers));
     if (log_is_dropping())
-        member_problems_add(out, PROBLEM_LOG_DROPPING,
-                            "it drops log lines: check journald, or the program or file that takes its standard error");
+        condition_add(out, CONDITION_LOG_DROPPING,
+                      "it drops log lines: check journald, or the program or file that takes its standard error");
 }
 
-static void disk_problems(struct node *n, struct member_problems *out)
+static void disk_problems(struct node *n, struct conditions *out)
 {
     uint64_t corrupt, free_bytes;
     if (!janitor_disk_get(n->janitor, &corrupt, &free_bytes))
@@ -41,49 +42,52 @@ static void disk_problems(struct node *n, struct member_problems *out)
 }
 
 /* What concerns the whole cluster. */
-static void leader_problems(const struct node *n, const struct replication_now *now, struct member_problems *out)
+static void leader_problems(const struct node *n, const struct replication_now *now, struct conditions *out)
 {
     if (now->clock_known) {
         backup_schedule_problems(&n->services, out);
         turn_problems(&n->services, out);
     }
     if (n->stopped_users)
-        member_problems_add(out, PROBLEM_SENDING_SUSPENDED, "users whose sending is suspended: %llu",
-                            (unsigned long long)n->stopped_users);
-    member_problems_add(out, PROBLEM_ACME_FAILED, "%s", served_problem(n->served));
+        condition_add(out, CONDITION_SENDING_SUSPENDED, "users whose sending is suspended: %llu",
+                      (unsigned long long)n->stopped_users);
+    condition_add(out, CONDITION_ACME_FAILED, "%s", served_problem(n->served));
+}
+
+static void conditions_find_all(struct node *n, const struct replication_now *now, struct conditions *out)
+{
+    struct err_detail why;
+    char certificate[250];
+    const enum condition_code code = tls_problem(n->tls, clock_wall_ms() / 1000, certificate, sizeof certificate);
+    if (code != CONDITION_OK && n->config->clients)
+        condition_add(out, code, "%s", certificate);
+    checker_problem(n->checker, replication_in_reserve(n->services.replication), out);
+    stall_problems(n, out);
+    disk_problems(n, out);
+    job_report_problems(n->background, clock_steady_ms(), out);
+    listeners_problems(n->listeners, out);
+    checks_problem(n->services.checks, out);
+    relay_problem(n->services.relay, out);
+    if (parsers_are_down(n->services.parsers, &why))
+        condition_add(out, CONDITION_PARSER_UNAVAILABLE, "cannot start the parser process: %s", why.text);
+    if (indexer_failing(n->indexer))
+        condition_add(out, CONDITION_SEARCH_INDEX_FAILING,
+                      "accounts whose search index is corrupt or cannot be written: %llu",
+                      (unsigned long long)indexer_failing(n->indexer));
+    oidc_service_problems(n->services.oidc, out);
+    storage_monitor_problems(n->storage_monitor, now->is_leader, out);
+    if (n->services.queue)
+        queue_problems(n->services.queue, out);
+    if (now->is_leader)
+        leader_problems(n, now, out);
 }
 
 void node_problems_report(struct node *n, const struct replication_now *now)
 {
-    struct member_problems found = {0};
-    struct err_detail why;
-    char certificate[250];
-    if (n->gate.is_closed) {
-        member_problems_add(&found, PROBLEM_UPGRADE_WAITING, "%s", n->gate.waits);
-        replication_problems(n->services.replication, &found);
-        return;
-    }
-    const char *code = tls_problem(n->tls, clock_wall_ms() / 1000, certificate, sizeof certificate);
-    if (code && n->config->clients)
-        member_problems_add(&found, code, "%s", certificate);
-    checker_problem(n->checker, replication_in_reserve(n->services.replication), &found);
-    stall_problems(n, &found);
-    disk_problems(n, &found);
-    job_report_problems(n->background, clock_steady_ms(), &found);
-    listeners_problems(n->listeners, &found);
-    checks_problem(n->services.checks, &found);
-    relay_problem(n->services.relay, &found);
-    if (parsers_are_down(n->services.parsers, &why))
-        member_problems_add(&found, PROBLEM_PARSER, "cannot start the parser process: %s", why.text);
-    if (indexer_failing(n->indexer))
-        member_problems_add(&found, PROBLEM_SEARCH_INDEX,
-                            "accounts whose search index is corrupt or cannot be written: %llu",
-                            (unsigned long long)indexer_failing(n->indexer));
-    oidc_service_problems(n->services.oidc, &found);
-    storage_monitor_problems(n->storage_monitor, now->is_leader, &found);
-    if (n->services.queue)
-        queue_problems(n->services.queue, &found);
-    if (now->is_leader)
-        leader_problems(n, now, &found);
-    replication_problems(n->services.replication, &found);
+    struct conditions found = {};
+    if (n->gate.is_closed)
+        condition_add(&found, CONDITION_UPGRADE_WAITING, "%s", n->gate.waits);
+    else
+        conditions_find_all(n, now, &found);
+    replication_report(n->services.replication, &found);
 }

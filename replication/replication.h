@@ -10,12 +10,12 @@
 #ifndef REPLICATION_REPLICATION_H
 #define REPLICATION_REPLICATION_H
 
-#include "replication/problems.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/task.h"
+#include "replication/condition_list.h"
 
 #include <stdint.h>
 
@@ -293,6 +293,12 @@ struct scrub_status {
     int64_t completed_ms;    /* end of the last complete pass; 0: none yet */
     int64_t first_ms;        /* since when the node has been waiting for its first one; not sent to peers */
 };
+/* The members to which a node has a working control link, by its own report. */
+struct member_links {
+    bool is_unreported; /* its release does not say */
+    uint8_t n;
+    uint64_t to[REPLICATION_MEMBERS_MAX];
+};
 struct member_status {
     uint64_t id;
     char name[64], address[128], version[32], hostname[254]; /* hostname: "" of one that does not answer */
@@ -308,13 +314,13 @@ struct member_status {
     struct sum128 digest;   /* at digest_index */
     uint64_t digest_index;
     int64_t uptime_ms, seen_ms_ago; /* -1: never */
-    /* "ok", "starting", "syncing", "healing", "unreachable", "catching-up", "draining", "disk-full", "state-full", "memory-full", "slow", … */
-    char state[24];
+    char state[24]; /* the code of a condition: "ok", "syncing", "unreachable", "draining", "disk-full", … */
     struct member_load load;
     struct member_limits limits;
     struct scrub_status scrub;
-    int64_t clock_ms;                /* its wall clock; 0: it did not answer */
-    struct member_problems problems; /* in addition to its state */
+    int64_t clock_ms; /* its wall clock; 0: it did not answer */
+    struct member_links links;
+    struct condition_set has; /* its conditions, and its state */
 };
 struct replication_status {
     struct task task;
@@ -322,6 +328,8 @@ struct replication_status {
     int64_t timeout_ms; /* how long to wait for peers' answers */
     /* With digests: every replica is asked for its digest at one index (all apply up to it first). */
     bool digests;
+    /* If not NULL, the list is replaced by all members' conditions, with their names as subjects. The caller closes it. */
+    struct conditions *conditions;
     int status;
     uint64_t cluster_id, term, commit, applied, leader; /* leader 0: none */
     uint32_t format;                                    /* in force */
@@ -381,8 +389,6 @@ int64_t replication_median_ms(struct replication *r);     /* the sum of the two 
 int64_t replication_time_ms(struct replication *r);
 /* This node takes no new mail for want of memory, or does again: its state tells. Any thread. */
 void replication_memory_full(struct replication *r, bool full);
-/* The problems that the node's other modules report, for member_status.problems; copied. Any thread. */
-void replication_problems(struct replication *r, const struct member_problems *problems);
 /* What this node tells the others of its load. Any thread. */
 void replication_load(struct replication *r, const struct member_load *l);
 /* Serves no new client, and gives leadership away; on false: does both again. */

@@ -26,6 +26,7 @@
 static void call_free(struct admin_call *c)
 {
     arena_close(&c->arena);
+    conditions_close(&c->conditions);
     json_decref(c->result);
     json_decref(c->audit.words);
     admin_request_close(&c->request);
@@ -486,8 +487,11 @@ void admin_status(struct admin_call *c, bool digests, int64_t timeout_ms, void (
 {
     if (!admin_needs_member(c))
         return;
-    c->status = (struct replication_status){
-        .task.run = run, .home = &c->host->loop->queue, .timeout_ms = timeout_ms, .digests = digests};
+    c->status = (struct replication_status){.task.run = run,
+                                            .home = &c->host->loop->queue,
+                                            .timeout_ms = timeout_ms,
+                                            .digests = digests,
+                                            .conditions = &c->conditions};
     replication_status(c->host->services->replication, &c->status);
 }
 

@@ -80,7 +80,8 @@ struct admin_call {
         struct replication_status status;
         struct hashing_job hashing;
     };
-    admin_handler *then; /* what goes on after the carrier is back */
+    struct conditions conditions; /* of `status` */
+    admin_handler *then;          /* what goes on after the carrier is back */
     /* A command that was proposed is done: may add to the answer; "notes" are lines that mailctl shows behind it. */
     void (*after)(struct admin_call *c, json_t *data);
     /* If set, it runs instead of admin_ok after that, and ends the call with `answer`. index: where the command was applied. */

@@ -191,8 +191,8 @@ int pair_status_get(struct frame *job, struct peer *peer, struct arena *a, struc
                     struct err_detail *e);
 /* A caller has claimed a pairing that this cluster does not have. That proves nothing, so it is only reported. */
 void pair_stranger_note(struct pairing *p);
-void pair_stranger_report(const struct pairing *p, struct member_problems *problems);
-void pair_poll_tick(struct pairing *p, struct peer *peer, struct member_problems *problems);
+void pair_stranger_report(const struct pairing *p, struct conditions *problems);
+void pair_poll_tick(struct pairing *p, struct peer *peer, struct conditions *problems);
 
 /* ---- routes.c, exchange.c ---- */
 

@@ -1,6 +1,6 @@
 /* The life cycle of the pairing service, and its methods and services by name. Main thread. */
-#include "node/core/cluster/problems.h"
 #include "node/pairing/internal.h"
+#include "replication/condition.h"
 #include "replication/divert.h"
 
 static void inbox_run(struct task *t)
@@ -130,7 +130,7 @@ void pairing_start(struct pairing *p)
     replication_divert(p->services->replication, (struct divert){pair_tls_take, p});
 }
 
-void pairing_tick(struct pairing *p, struct pairing_node node, struct member_problems *problems,
+void pairing_tick(struct pairing *p, struct pairing_node node, struct conditions *problems,
                   struct err_detail *poll_error_r)
 {
     bool is_refresh_wanted = atomic_exchange(&p->is_refresh_wanted, false), any_accepts_tokens = false;
@@ -140,8 +140,8 @@ void pairing_tick(struct pairing *p, struct pairing_node node, struct member_pro
     if (p->is_stale)
         pair_peers_reload(p);
     if (p->keyless[0])
-        member_problems_add(problems, PROBLEM_PAIR_UNREACHABLE,
-                            "cannot decrypt the key of the paired cluster %s: pair again", p->keyless);
+        condition_add(problems, CONDITION_PAIR_UNREACHABLE,
+                      "cannot decrypt the key of the paired cluster %s: pair again", p->keyless);
     pair_stranger_report(p, problems);
     pair_tls_sweep(p, false);
     LIST_EACH(it, next, &p->peers) {

@@ -20,7 +20,7 @@ struct pairing_node {
     bool accepts_tokens; /* for OAuth logins */
 };
 /* A few times a second. Sets poll_error_r if the last poll of a paired cluster has failed. */
-void pairing_tick(struct pairing *p, struct pairing_node node, struct member_problems *problems,
+void pairing_tick(struct pairing *p, struct pairing_node node, struct conditions *problems,
                   struct err_detail *poll_error_r);
 /* Before replication and the workers stop. Every call has ended when it returns, and later ones end at once. */
 void pairing_stop(struct pairing *p);

@@ -5,8 +5,8 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "node/core/cluster/problems.h"
 #include "node/pairing/internal.h"
+#include "replication/condition.h"
 #include "store/address_release.h"
 #include "store/ownership.h"
 
@@ -196,32 +196,31 @@ void pair_stranger_note(struct pairing *p)
     p->stranger_last_ms = clock_steady_ms();
 }
 
-void pair_stranger_report(const struct pairing *p, struct member_problems *problems)
+void pair_stranger_report(const struct pairing *p, struct conditions *problems)
 {
     if (stranger_is_calling(p) && p->stranger_last_ms - p->stranger_first_ms > PROBLEM_AFTER_MS &&
         state_test(p, serves_after_restore))
-        member_problems_add(
-            problems, PROBLEM_PAIR_UNREACHABLE,
+        condition_add(
+            problems, CONDITION_PAIR_UNREACHABLE,
             "an unknown cluster claims a pairing: if the restore has erased it, moved domains are served twice");
 }
 
-void pair_poll_tick(struct pairing *p, struct peer *peer, struct member_problems *problems)
+void pair_poll_tick(struct pairing *p, struct peer *peer, struct conditions *problems)
 {
     int64_t now_ms = clock_steady_ms();
     pair_idle_close(peer, now_ms - IDLE_MS);
     if (peer->rejection_n >= REJECTIONS_MIN && state_test(p, store_ownership_in_use))
-        member_problems_add(problems, PROBLEM_PAIR_REJECTED,
-                            "cluster %s rejects the pairing: if it was restored, moved domains may be served twice",
-                            peer->id.name);
+        condition_add(problems, CONDITION_PAIR_REJECTED,
+                      "cluster %s rejects the pairing: if it was restored, moved domains may be served twice",
+                      peer->id.name);
     if (peer->poll_status && now_ms - peer->failing_since_ms > PROBLEM_AFTER_MS)
-        member_problems_add(problems, PROBLEM_PAIR_UNREACHABLE, "cannot reach the paired cluster %s", peer->id.name);
+        condition_add(problems, CONDITION_PAIR_UNREACHABLE, "cannot reach the paired cluster %s", peer->id.name);
     else if (peer->is_too_old)
-        member_problems_add(problems, PROBLEM_PAIR_TOO_OLD,
-                            "the paired cluster %s is too old: it needs release 0.8.0 or later, finalized",
-                            peer->id.name);
+        condition_add(problems, CONDITION_PAIR_TOO_OLD,
+                      "the paired cluster %s is too old: it needs release 0.8.0 or later, finalized", peer->id.name);
     else if (p->is_leader && peer->trouble_n > 1)
-        member_problems_add(problems, PROBLEM_PAIR_ROUTES, "cannot route all domains of the paired cluster %s: %.300s",
-                            peer->id.name, peer->trouble.text);
+        condition_add(problems, CONDITION_PAIR_ROUTES, "cannot route all domains of the paired cluster %s: %.300s",
+                      peer->id.name, peer->trouble.text);
     if (!peer->is_polling && now_ms >= peer->poll_due_ms)
         pair_job_start(p->services, poll_run, peer);
 }

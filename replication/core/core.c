@@ -248,6 +248,7 @@ static void replication_delete(struct replication **rp)
     mark_close(&r->mark);
     if (r->member)
         identity_close(&r->identity);
+    member_reports_close(r);
     pthread_mutex_destroy(&r->now_lock);
     buf_close(&r->shared_config);
     mem_free(r->data_dir);

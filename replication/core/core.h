@@ -56,6 +56,7 @@
 #include "replication/bodies/bodies.h"
 #include "replication/bodies/scrub.h"
 #include "replication/core/clock_guard.h"
+#include "replication/core/member_report.h"
 #include "replication/health.h"
 #include "replication/health/meters.h"
 #include "replication/health/report.h"
@@ -157,10 +158,11 @@ struct peer {
     int64_t too_old_ms; /* steady clock: when it was last refused for its release (format_min); 0: never */
     struct peer_status status;
     struct peer_health_state health;
-    /* status.c, of a standby: its last answer and the time of that, and whether it is being asked for the next one. */
+    /* member_report.c: its last report, and the time of that. */
     struct member_status last_status;
+    struct conditions conditions;
     int64_t last_status_ms;
-    bool polled;
+    bool polled;       /* status.c: a standby that is being asked for the next one */
     uint64_t sent_end; /* peers.c: the last entry sent to a distant standby, and when */
     int64_t sent_ms;
     uint64_t told_commit;       /* by us as leader, of this term */
@@ -473,7 +475,8 @@ struct replication {
     bool disk_near; /* or will be soon */
     enum disk_level disk_level;
     int64_t spaceless_ms;                                    /* the disk was last seen without any; 0: never */
-    struct member_problems problems;                         /* now_lock: replication_problems */
+    struct report_exchange exchange;                         /* now_lock */
+    struct conditions own_conditions;                        /* member_report_own */
     struct member_load load;                                 /* now_lock */
     struct buf shared_config;                                /* now_lock: replication_config_share */
     _Atomic bool others_full;                                /* a majority lacks disk space */
@@ -631,7 +634,7 @@ void core_join_asked(struct replication *r, struct origin o, uint64_t token, str
 
 /* ---- problems.c ---- */
 /* What is wrong with this node, in words, "; " between them; nothing when all is well. */
-void problems_write(struct replication *r, struct member_problems *out);
+void problems_write(struct replication *r, struct conditions *out);
 bool problems_writable(struct replication *r, int64_t now);
 
 /* ---- propose.c ---- */
@@ -748,7 +751,7 @@ bool torn_log_admits(struct replication *r, const struct raft_message *m);
 /* The leader of the current term counts on this node's log up to `acked`. */
 void torn_log_acked(struct replication *r, uint64_t term, uint64_t acked);
 void torn_log_tick(struct replication *r);
-void torn_log_problems(struct replication *r, struct member_problems *out);
+void torn_log_problems(struct replication *r, struct conditions *out);
 
 /* ---- keys.c ---- */
 void keys_tick(struct replication *r, int64_t now);
@@ -768,6 +771,7 @@ void gone_refused(struct replication *r, uint64_t peer, int64_t now); /* its add
 void gone_tick(struct replication *r, int64_t now);
 
 /* ---- tell.c ---- */
+bool tell_is_heard(struct replication *r, uint64_t from);
 void tell_heard(struct replication *r, uint64_t from, struct slice bytes);
 void tell_tick(struct replication *r);
 
@@ -798,9 +802,9 @@ void conditions_collect(struct replication *r, int64_t now, struct cluster_condi
 /* ---- slow.c ---- */
 void slow_beat(struct replication *r, int64_t now, int64_t late_ms); /* late_ms: how late the thread woke for it */
 void slow_report(struct replication *r, struct report *out);
-void slow_problems(struct replication *r, struct member_problems *out);
+void slow_problems(struct replication *r, struct conditions *out);
 /* From its last report, for a peer that is too slow to answer itself. */
-void slow_reported_problems(const struct peer *p, int64_t now, struct member_problems *out);
+void slow_reported_problems(const struct peer *p, int64_t now, struct conditions *out);
 int64_t slow_disks_ms(const struct replication *r); /* the write latency of the slowest voter */
 bool slow_link_is_slow(const struct peer *p, int64_t now);
 bool slow_body_link_is_stalled(struct replication *r, const struct peer *p, int64_t now);
@@ -846,7 +850,8 @@ void status_init(struct replication *r);
 bool status_is_listening(struct replication *r);
 void status_standbys_poll(struct replication *r, int64_t now);
 void status_poll(struct replication *r); /* every peer's, for membership */
-void status_asked(struct replication *r, struct origin o, struct slice payload);
+void status_self_fill(struct replication *r, struct member_status *m);
+void status_asked(struct replication *r, const struct link *l, struct origin o, struct slice payload);
 void status_digest_asked(struct replication *r, struct origin o, struct slice payload);
 /* The marker that a LINK_DIGEST of index 0 (or a local request: inbound 0) asked for is in the log. */
 void status_marker_done(struct replication *r, struct origin o, uint64_t index);

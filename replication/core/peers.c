@@ -193,7 +193,7 @@ void core_frame(struct replication *r, struct link *l, uint64_t serial, uint8_t 
             reads_term_asked(r, o, payload);
         break;
     case LINK_STATUS:
-        status_asked(r, o, payload);
+        status_asked(r, l, o, payload);
         break;
     case LINK_DIGEST:
         status_digest_asked(r, o, payload);
@@ -213,6 +213,10 @@ void core_frame(struct replication *r, struct link *l, uint64_t serial, uint8_t 
         break;
     case LINK_TELL:
         tell_heard(r, link_peer(l), payload);
+        break;
+    case LINK_MEMBER_REPORT:
+        if (tell_is_heard(r, link_peer(l)))
+            member_report_heard(r, link_peer(l), payload);
         break;
     case LINK_RIVAL:
         duplicate_rival_told(r, o, payload);
@@ -402,6 +406,8 @@ static int dialled_hello_ok(void *arg, const struct link_hello *hello)
 
 static void peer_free(struct peer *p)
 {
+    member_parts_forget(p->r, p->id);
+    conditions_close(&p->conditions);
     bytes_unref(&p->vote);
     mem_free(p);
 }

@@ -1,24 +1,25 @@
-/* What is wrong, as far as this node can tell: it says so in its answer to LINK_STATUS, for people to read in mailctl status,
+/* What is wrong, as far as this node can tell: it says so in its report, for people to read in mailctl status,
  * and whether a write through it would succeed. */
 #include "replication/core/core.h"
 
 #include "base/clock.h"
 #include "base/utc.h"
+#include "replication/condition.h"
 #include "replication/core/cluster_time.h"
 #include "replication/joining.h"
 
-static void jump_say(struct replication *r, struct member_problems *out)
+static void jump_say(struct replication *r, struct conditions *out)
 {
     char median[UTC_TEXT_SIZE], trusted[UTC_TEXT_SIZE];
     utc_text(replication_median_ms(r), UTC_SECOND, median);
     utc_text(replication_trusted_ms(r), UTC_SECOND, trusted);
-    member_problems_add(out, PROBLEM_CLOCK_JUMP,
-                        "the cluster's clocks have jumped, and show %s instead of %s: correct them, or if they are "
-                        "right, run mailctl cluster confirm-time",
-                        median, trusted);
+    condition_add(out, CONDITION_CLOCK_JUMP,
+                  "the cluster's clocks have jumped, and show %s instead of %s: correct them, or if they are "
+                  "right, run mailctl cluster confirm-time",
+                  median, trusted);
 }
 
-static void clock_say(struct replication *r, struct member_problems *out)
+static void clock_say(struct replication *r, struct conditions *out)
 {
     if (replication_clock_jump_ms(r)) { /* a node that differs from the median may be the one that is right */
         if (core_is_leader(r))
@@ -29,14 +30,14 @@ static void clock_say(struct replication *r, struct member_problems *out)
     const struct peer *leader = core_peer(r, core_leader(r));
     int64_t delay = leader ? leader->health.link.last_ms : 0; /* the cluster's time arrives late */
     if (ahead > CLUSTER_TIME_SAY_MS + delay || ahead < -CLUSTER_TIME_SAY_MS)
-        member_problems_add(out, PROBLEM_CLOCK_SKEW, "its clock is %lld s %s: synchronize it with NTP",
-                            (long long)llabs(ahead) / 1000, ahead > 0 ? "ahead" : "behind");
+        condition_add(out, CONDITION_CLOCK_SKEW, "its clock is %lld s %s: synchronize it with NTP",
+                      (long long)llabs(ahead) / 1000, ahead > 0 ? "ahead" : "behind");
 }
 
 /* The body link to a node that was away is redialed on its own schedule, and so can come up after the control link. */
 enum { BODY_REDIAL_MS = 5000 };
 
-static void bodies_say(struct replication *r, struct member_problems *out)
+static void bodies_say(struct replication *r, struct conditions *out)
 {
     uint64_t ids[REPLICATION_MEMBERS_MAX];
     unsigned n = r->bulk ? bulk_unreached(r->bulk, ids) : 0;
@@ -44,16 +45,15 @@ static void bodies_say(struct replication *r, struct member_problems *out)
         const struct peer *p = core_peer(r, ids[i]);
         bool linked = p && p->in_config && core_link(r, p->id) && p->health.linked_ms; /* else it is gone altogether */
         if (linked && clock_steady_ms() - p->health.linked_ms >= BODY_REDIAL_MS)
-            member_problems_add(
-                out, PROBLEM_BODY_PORT,
-                "it cannot connect to the port after %s, which transfers message bodies: check the firewall",
-                p->address);
+            condition_add(out, CONDITION_BODY_PORT_UNREACHABLE,
+                          "it cannot connect to the port after %s, which transfers message bodies: check the firewall",
+                          p->address);
     }
 }
 
 enum { ONE_WAY_MS = 3000 }; /* who has just come back is dialled a moment later */
 
-static void links_say(struct replication *r, struct member_problems *out)
+static void links_say(struct replication *r, struct conditions *out)
 {
     for (unsigned i = 0; i < r->n_peers; i++) {
         struct peer *p = r->peers[i];
@@ -62,26 +62,26 @@ static void links_say(struct replication *r, struct member_problems *out)
         if (!one_way || !p->one_way_ms)
             p->one_way_ms = one_way ? now : 0;
         if (one_way && now - p->one_way_ms >= ONE_WAY_MS)
-            member_problems_add(
-                out, PROBLEM_PEER_PORT,
+            condition_add(
+                out, CONDITION_PEER_PORT_UNREACHABLE,
                 "it cannot connect to %s, although that node (%s) connects to it: check the address and the firewall",
                 p->address, p->name);
     }
 }
 
 /* It looks like trouble with the network from here. */
-static void refusal_say(struct replication *r, struct member_problems *out)
+static void refusal_say(struct replication *r, struct conditions *out)
 {
     if (core_leader(r) != 0 || !r->refused)
         return;
     if (r->refused == ERR_VERSION)
-        member_problems_add(out, PROBLEM_VERSION_TOO_OLD,
-                            "rejected by the cluster, which uses a newer format: install the cluster's version on this "
-                            "node and restart it");
+        condition_add(out, CONDITION_VERSION_TOO_OLD,
+                      "rejected by the cluster, which uses a newer format: install the cluster's version on this "
+                      "node and restart it");
     else
-        member_problems_add(out, PROBLEM_NOT_A_MEMBER,
-                            "rejected by the cluster, because it was removed or runs on an old copy of its disk: to "
-                            "rejoin, stop it, run maild reset, and join with a new token");
+        condition_add(out, CONDITION_NOT_A_MEMBER,
+                      "rejected by the cluster, because it was removed or runs on an old copy of its disk: to "
+                      "rejoin, stop it, run maild reset, and join with a new token");
 }
 
 static bool has_other_replica(const struct replication *r)
@@ -97,20 +97,17 @@ static bool has_other_replica(const struct replication *r)
 }
 
 /* A cluster that was set up as a single node is not warned, nor one that is configured to have one voter. */
-static void single_copy_say(struct replication *r, struct member_problems *out)
+static void single_copy_say(struct replication *r, struct conditions *out)
 {
     if (r->c.voters_target > 1 && !has_other_replica(r) && identity_recovered(r->data_dir))
-        member_problems_add(
-            out, PROBLEM_SINGLE_COPY,
+        condition_add(
+            out, CONDITION_SINGLE_COPY,
             "there is only one copy of the mail after the recovery or restore: add nodes with mailctl node add, "
             "or set voters = 1 in [peer] of maild.conf to stay with a single node");
 }
 
-void problems_write(struct replication *r, struct member_problems *out)
+void problems_write(struct replication *r, struct conditions *out)
 {
-    pthread_mutex_lock(&r->now_lock);
-    *out = r->problems;
-    pthread_mutex_unlock(&r->now_lock);
     refusal_say(r, out);
     single_copy_say(r, out);
     torn_log_problems(r, out);
@@ -123,13 +120,6 @@ void problems_write(struct replication *r, struct member_problems *out)
 unsigned replication_voters_wanted(const struct replication *r)
 {
     return r->c.voters_target;
-}
-
-void replication_problems(struct replication *r, const struct member_problems *problems)
-{
-    pthread_mutex_lock(&r->now_lock);
-    r->problems = *problems;
-    pthread_mutex_unlock(&r->now_lock);
 }
 
 /* As leader: a majority was heard a moment ago. Else: the leader was, and there is a link that writes would go by. */

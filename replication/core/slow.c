@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "replication/condition.h"
 
 enum {
     DISK_FLOOR_MS = 250,
@@ -266,35 +267,35 @@ void slow_report(struct replication *r, struct report *out)
 
 /* ---- problems ---- */
 
-static void link_problems(struct replication *r, const struct peer *p, int64_t now, struct member_problems *out)
+static void link_problems(struct replication *r, const struct peer *p, int64_t now, struct conditions *out)
 {
     bool peer_is_slow = report_is_fresh(p, now) && p->health.report.cause == SLOW_CPU;
     const struct link_meter *m = &p->health.link;
     if (slow_link_is_slow(p, now) && !peer_is_slow && r->slow.cause != SLOW_CPU)
-        member_problems_add(out, PROBLEM_SLOW_LINK,
-                            "its link to %s is slow or loses packets: %d of the last 32 probes were late or lost, and "
-                            "the usual round trip is %.0f ms",
-                            p->name, __builtin_popcount(m->late), m->usual_ms);
+        condition_add(out, CONDITION_SLOW_LINK,
+                      "its link to %s is slow or loses packets: %d of the last 32 probes were late or lost, and "
+                      "the usual round trip is %.0f ms",
+                      p->name, __builtin_popcount(m->late), m->usual_ms);
     else if (slow_body_link_is_stalled(r, p, now))
-        member_problems_add(out, PROBLEM_BODY_LINK,
-                            "its link for message bodies to %s is stalled: the peer port works, but the port after it "
-                            "passes no full-sized packets",
-                            p->name);
+        condition_add(out, CONDITION_BODY_LINK_STALLED,
+                      "its link for message bodies to %s is stalled: the peer port works, but the port after it "
+                      "passes no full-sized packets",
+                      p->name);
 }
 
-void slow_reported_problems(const struct peer *p, int64_t now, struct member_problems *out)
+void slow_reported_problems(const struct peer *p, int64_t now, struct conditions *out)
 {
     const struct report *report = &p->health.report;
     if (!report_is_fresh(p, now))
         return;
     if (report->cause == SLOW_DISK)
-        member_problems_add(out, PROBLEM_SLOW_DISK, "its disk is slow: a sync takes %u ms", report->disk_ms);
+        condition_add(out, CONDITION_SLOW_DISK, "its disk is slow: a sync takes %u ms", report->disk_ms);
     else if (report->cause == SLOW_CPU)
-        member_problems_add(out, PROBLEM_SLOW_CPU, "it gets too little CPU time: its threads wake %u ms late",
-                            report->cpu_ms);
+        condition_add(out, CONDITION_SLOW_CPU, "it gets too little CPU time: its threads wake %u ms late",
+                      report->cpu_ms);
 }
 
-void slow_problems(struct replication *r, struct member_problems *out)
+void slow_problems(struct replication *r, struct conditions *out)
 {
     const struct slow *s = &r->slow;
     const char *service = !s->is_outpaced ? ""
@@ -304,19 +305,19 @@ void slow_problems(struct replication *r, struct member_problems *out)
     int64_t now = clock_steady_ms();
     uint32_t disk_ms = latency_sustained(&s->disk);
     if (s->stalled_ms >= DISK_STALLED_MS)
-        member_problems_add(out, PROBLEM_DISK_STALLED, "its disk is stalled: no write has completed for %lld s",
-                            (long long)s->stalled_ms / 1000);
+        condition_add(out, CONDITION_DISK_STALLED, "its disk is stalled: no write has completed for %lld s",
+                      (long long)s->stalled_ms / 1000);
     else if (s->cause == SLOW_DISK && disk_ms < DISK_FLOOR_MS / 2)
-        member_problems_add(out, PROBLEM_SLOW_DISK, "its disk was slow until a moment ago%s", service);
+        condition_add(out, CONDITION_SLOW_DISK, "its disk was slow until a moment ago%s", service);
     else if (s->cause == SLOW_DISK || (s->cause != SLOW_CPU && disk_ms >= DISK_SHOWN_MS))
-        member_problems_add(out, PROBLEM_SLOW_DISK, "its disk is slow%s: a sync takes %u ms", service, disk_ms);
+        condition_add(out, CONDITION_SLOW_DISK, "its disk is slow%s: a sync takes %u ms", service, disk_ms);
     if (s->cause == SLOW_CPU)
-        member_problems_add(out, PROBLEM_SLOW_CPU, "it gets too little CPU time%s: its threads wake %u ms late",
-                            service, latency_worst(&s->cpu));
-    size_t before = strlen(out->codes);
+        condition_add(out, CONDITION_SLOW_CPU, "it gets too little CPU time%s: its threads wake %u ms late", service,
+                      latency_worst(&s->cpu));
+    size_t before = out->n;
     for (unsigned i = 0; i < r->n_peers; i++)
         if (peer_is_replica(r->peers[i]))
             link_problems(r, r->peers[i], now, out);
-    if (s->cause == SLOW_LINK && strlen(out->codes) == before)
-        member_problems_add(out, PROBLEM_SLOW_LINK, "its links were slow until a moment ago%s", service);
+    if (s->cause == SLOW_LINK && out->n == before)
+        condition_add(out, CONDITION_SLOW_LINK, "its links were slow until a moment ago%s", service);
 }

@@ -2,13 +2,7 @@
  *
  *   LINK_STATUS  u64 term, u64 acknowledged (acked.c), i64 the cluster's clock, ms (0: not known), u8 space (space.c),
  *                trusted time (clock_guard.h)
- *     answer     u8 version (4), u8 flags, u64 id, applied, last, missing, lost, uptime ms, u32 + build version, u32 + state,
- *                i64 wall clock ms, u32 + problems in words (problems.c), u32 + host name,
- *                load: u64 connections, taken, sent, free and all octets of its disk, u32 + zone,
- *                limits: u64 bytes of the state, bytes of a message, recipients,
- *                scrub: u8 enabled, u64 checked, total, i64 last complete pass, ms,
- *                u32 + the codes of the problems (replication/problems.h),
- *                u8 the duties that it is relieved of, trusted time
+ *     answer     a report (member_report.h)
  *   LINK_DIGEST  u64 index (0: the leader puts a marker into the log first)
  *     answer     u32 status, u64 index, u64 digest lo, hi
  *
@@ -16,13 +10,12 @@
 #include "replication/core/core.h"
 
 #include "base/clock.h"
+#include "replication/condition.h"
 #include "replication/core/cluster_time.h"
+#include "replication/core/report_0_8.h"
 
-enum { STATUS_VERSION = 4, STATUS_MS = 2000, DIGEST_MS = 10000, ASK_SLACK_MS = 50 };
+enum { STATUS_MS = 2000, DIGEST_MS = 10000, ASK_SLACK_MS = 50 };
 enum { STANDBY_POLL_MS = 2000, STANDBY_STATUS_MS = 60000 };
-enum { NO_CLIENTS = 1, NO_DELIVERIES = 2, NO_LEAD = 4, NO_FILTER = 8 };
-enum { FLAG_LEADER = 1, FLAG_SERVING = 2, FLAG_SYNCING = 4, FLAG_FULL = 8, FLAG_DRAINING = 16, FLAG_NEAR = 32 };
-enum { FLAG_SHORT = 64 };
 
 struct status_wait {
     struct task task;
@@ -105,48 +98,6 @@ static struct scrub_status own_scrub(struct replication *r)
     return s;
 }
 
-static void own_encode(struct replication *r, struct buf *b)
-{
-    unsigned flags = (core_is_leader(r) ? FLAG_LEADER : 0u) | (serving(r) ? FLAG_SERVING : 0u) |
-                     (r->syncing ? FLAG_SYNCING : 0u) | (r->disk_full ? FLAG_FULL : 0u) |
-                     (atomic_load(&r->draining) ? FLAG_DRAINING : 0u) | (r->disk_near ? FLAG_NEAR : 0u) |
-                     (r->disk_level == DISK_SHORT ? FLAG_SHORT : 0u);
-    buf_put_u8(b, STATUS_VERSION);
-    buf_put_u8(b, (uint8_t)flags);
-    buf_put_u64(b, r->identity.node_id);
-    buf_put_u64(b, applier_applied(r->applier));
-    buf_put_u64(b, raft_last_index(&r->raft));
-    buf_put_u64(b, blob_missing_count(r->blobs));
-    buf_put_u64(b, status_lost(r));
-    buf_put_u64(b, (uint64_t)(clock_steady_ms() - r->started_ms));
-    buf_put_bytes(b, slice_str(MERLION_VERSION));
-    buf_put_bytes(b, slice_str(state_text(r)));
-    buf_put_u64(b, (uint64_t)clock_wall_ms());
-    struct member_problems problems;
-    problems_write(r, &problems);
-    buf_put_bytes(b, slice_str(problems.texts));
-    buf_put_bytes(b, slice_str(r->hostname));
-    const struct member_load l = own_load(r);
-    buf_put_u64(b, l.connections);
-    buf_put_u64(b, l.taken);
-    buf_put_u64(b, l.sent);
-    buf_put_u64(b, l.disk_free);
-    buf_put_u64(b, l.disk_size);
-    buf_put_bytes(b, slice_str(r->zone));
-    buf_put_u64(b, r->c.state_max_bytes);
-    buf_put_u64(b, r->c.message_max_bytes);
-    buf_put_u64(b, r->c.recipients_max);
-    const struct scrub_status scrub = own_scrub(r);
-    buf_put_u8(b, scrub.enabled);
-    buf_put_u64(b, scrub.checked);
-    buf_put_u64(b, scrub.total);
-    buf_put_u64(b, (uint64_t)scrub.completed_ms);
-    buf_put_bytes(b, slice_str(problems.codes));
-    buf_put_u8(b, (uint8_t)(r->c.no_clients * NO_CLIENTS | r->c.no_deliveries * NO_DELIVERIES | r->c.no_lead * NO_LEAD |
-                            r->c.no_filter * NO_FILTER));
-    clock_guard_write(&r->clock_guard, clock_steady_ms(), b);
-}
-
 static void text_copy(char *out, size_t n, struct slice s)
 {
     s = slice_first(s, n - 1);
@@ -155,52 +106,9 @@ static void text_copy(char *out, size_t n, struct slice s)
     out[s.n] = 0;
 }
 
-static int answer_decode(struct slice in, struct member_status *m, unsigned *flags_r, int64_t *clock_ms_r,
-                         struct clock_guard *guard_r)
-{
-    struct reader rd = {.in = in};
-    uint8_t version = read_u8(&rd);
-    *flags_r = read_u8(&rd);
-    m->id = read_u64(&rd);
-    m->applied = read_u64(&rd);
-    m->last = read_u64(&rd);
-    m->missing = read_u64(&rd);
-    m->lost = read_u64(&rd);
-    m->uptime_ms = (int64_t)read_u64(&rd);
-    text_copy(m->version, sizeof m->version, read_bytes(&rd, 256));
-    text_copy(m->state, sizeof m->state, read_bytes(&rd, 256));
-    *clock_ms_r = (int64_t)read_u64(&rd);
-    text_copy(m->problems.texts, sizeof m->problems.texts, read_bytes(&rd, sizeof m->problems.texts - 1));
-    text_copy(m->hostname, sizeof m->hostname, read_bytes(&rd, 256));
-    m->load.connections = read_u64(&rd);
-    m->load.taken = read_u64(&rd);
-    m->load.sent = read_u64(&rd);
-    m->load.disk_free = read_u64(&rd);
-    m->load.disk_size = read_u64(&rd);
-    text_copy(m->zone, sizeof m->zone, read_bytes(&rd, 256));
-    m->limits.known = true;
-    m->limits.state_max_bytes = read_u64(&rd);
-    m->limits.message_max_bytes = read_u64(&rd);
-    m->limits.recipients_max = read_u64(&rd);
-    m->scrub.enabled = read_u8(&rd);
-    m->scrub.checked = read_u64(&rd);
-    m->scrub.total = read_u64(&rd);
-    m->scrub.completed_ms = (int64_t)read_u64(&rd);
-    text_copy(m->problems.codes, sizeof m->problems.codes, read_bytes(&rd, sizeof m->problems.codes - 1));
-    uint8_t relieved = read_u8(&rd);
-    m->limits.no_clients = relieved & NO_CLIENTS;
-    m->limits.no_deliveries = relieved & NO_DELIVERIES;
-    m->limits.no_lead = relieved & NO_LEAD;
-    m->limits.no_filter = relieved & NO_FILTER;
-    *guard_r = clock_guard_read(&rd, clock_steady_ms());
-    m->leader = *flags_r & FLAG_LEADER;
-    m->serving = *flags_r & FLAG_SERVING;
-    return rd.failed || version != STATUS_VERSION ? ERR_PROTOCOL : 0;
-}
-
 /* ---- asked by others ---- */
 
-void status_asked(struct replication *r, struct origin o, struct slice payload)
+void status_asked(struct replication *r, const struct link *l, struct origin o, struct slice payload)
 {
     acked_check(r, payload);
     struct buf b = {0};
@@ -210,7 +118,9 @@ void status_asked(struct replication *r, struct origin o, struct slice payload)
     const struct clock_guard guard = clock_guard_read(&in, clock_steady_ms());
     cluster_time_told(r, time_ms, &guard);
     core_space_told(r, space);
-    own_encode(r, &b);
+    const struct member_report own = member_report_own(r);
+    member_report_write(&own, clock_steady_ms(), &b);
+    (void)report_0_8_answer_write(l, &own.conditions, &b);
     core_answer(r, o, buf_slice(&b), (struct slice){NULL, 0});
     buf_close(&b);
 }
@@ -306,26 +216,45 @@ void status_applied(struct replication *r, int64_t now)
 
 /* ---- asking others ---- */
 
-static void answer_fill(struct member_status *m, const struct member_status *got)
+/* Keeps what this node knows about the member itself. */
+static void answer_fill(struct member_status *m, const struct peer *p)
 {
-    m->applied = got->applied;
-    m->last = got->last;
-    m->missing = got->missing;
-    m->lost = got->lost;
-    m->uptime_ms = got->uptime_ms;
-    m->load = got->load;
-    m->limits = got->limits;
-    m->scrub = got->scrub;
-    m->clock_ms = got->clock_ms;
-    m->leader = got->leader;
-    m->serving = got->serving;
+    const struct member_status known = *m;
+    *m = p->last_status;
+    memcpy(m->name, known.name, sizeof m->name);
+    memcpy(m->address, known.address, sizeof m->address);
+    m->format = known.format;
+    m->role = known.role;
+    m->lag_ms = known.lag_ms;
+    m->lag_bytes = known.lag_bytes;
+    m->digest = known.digest;
+    m->digest_index = known.digest_index;
     m->reachable = true;
-    m->seen_ms_ago = 0;
-    memcpy(m->version, got->version, sizeof m->version);
-    memcpy(m->state, got->state, sizeof m->state);
-    m->problems = got->problems;
-    memcpy(m->hostname, got->hostname, sizeof m->hostname);
-    memcpy(m->zone, got->zone, sizeof m->zone);
+}
+
+static void answer_take(struct peer *p, struct member_report *report)
+{
+    const struct member_status *got = &report->status;
+    const bool moved = strcmp(p->status.zone, got->zone) != 0;
+    p->status = (struct peer_status){.known = true,
+                                     .at_ms = clock_steady_ms(),
+                                     .applied = got->applied,
+                                     .last = got->last,
+                                     .missing = got->missing,
+                                     .lost = got->lost,
+                                     .uptime_ms = got->uptime_ms,
+                                     .clock_known = got->clock_ms != 0,
+                                     .clock_ms = got->clock_ms ? got->clock_ms - clock_steady_ms() : 0,
+                                     .clock_guard = report->clock_guard,
+                                     .syncing = report->syncing,
+                                     .disk_full = report->disk_full,
+                                     .disk_near = report->disk_near,
+                                     .disk_short = report->disk_short,
+                                     .draining = report->draining};
+    memcpy(p->status.zone, got->zone, sizeof p->status.zone);
+    member_report_keep(p, report);
+    if (moved)
+        core_bulk_tell(p->r);
 }
 
 static void peer_answered(void *arg, int status, struct slice payload)
@@ -337,37 +266,16 @@ static void peer_answered(void *arg, int status, struct slice payload)
     if (p && a->standby_poll)
         p->polled = false;
     mem_free(a);
-    struct member_status got = {.id = 0};
-    unsigned flags;
-    int64_t clock_ms;
-    struct clock_guard guard;
-    if (status == 0 && answer_decode(payload, &got, &flags, &clock_ms, &guard) == 0 && p && got.id == p->id) {
-        bool clock_known = clock_ms > 0 && clock_ms < INT64_MAX / 4, moved = strcmp(p->status.zone, got.zone) != 0;
-        got.clock_ms = clock_known ? clock_ms : 0;
-        p->status = (struct peer_status){.known = true,
-                                         .at_ms = clock_steady_ms(),
-                                         .applied = got.applied,
-                                         .last = got.last,
-                                         .missing = got.missing,
-                                         .lost = got.lost,
-                                         .uptime_ms = got.uptime_ms,
-                                         .clock_known = clock_known,
-                                         .clock_ms = clock_known ? clock_ms - clock_steady_ms() : 0,
-                                         .clock_guard = guard,
-                                         .syncing = flags & FLAG_SYNCING,
-                                         .disk_full = flags & FLAG_FULL,
-                                         .disk_near = flags & FLAG_NEAR,
-                                         .disk_short = flags & FLAG_SHORT,
-                                         .draining = flags & FLAG_DRAINING};
-        memcpy(p->status.zone, got.zone, sizeof p->status.zone);
-        struct member_status *m = w ? member_of(w->s, got.id) : NULL;
+    struct member_report report = {};
+    if (status == 0 && !report_0_8_answer_read(payload, &report))
+        status = member_report_read(payload, clock_steady_ms(), &report);
+    if (status == 0 && p && report.status.id == p->id) {
+        struct member_status *m = w ? member_of(w->s, p->id) : NULL;
+        answer_take(p, &report);
         if (m)
-            answer_fill(m, &got);
-        p->last_status = got;
-        p->last_status_ms = p->status.at_ms;
-        if (moved)
-            core_bulk_tell(r);
+            answer_fill(m, p);
     }
+    conditions_close(&report.conditions);
     if (w)
         outstanding_less(w);
 }
@@ -505,7 +413,7 @@ static void marker_ask(struct status_wait *w)
 
 /* ---- the table ---- */
 
-static void self_fill(struct replication *r, struct member_status *m)
+void status_self_fill(struct replication *r, struct member_status *m)
 {
     *m = (struct member_status){.id = r->identity.node_id,
                                 .format = r->identity.format_max,
@@ -539,7 +447,6 @@ static void self_fill(struct replication *r, struct member_status *m)
     text_copy(m->zone, sizeof m->zone, slice_str(r->zone));
     text_copy(m->version, sizeof m->version, slice_str(MERLION_VERSION));
     text_copy(m->state, sizeof m->state, slice_str(state_text(r)));
-    problems_write(r, &m->problems);
 }
 
 static const char *silent_state(const struct peer *p, int64_t now)
@@ -566,7 +473,6 @@ static void peer_fill(struct peer *p, struct member_status *m, int64_t now)
     text_copy(m->zone, sizeof m->zone, slice_str(p->status.zone));
     text_copy(m->version, sizeof m->version, slice_str(p->hello.version));
     text_copy(m->state, sizeof m->state, slice_str(silent_state(p, now)));
-    slow_reported_problems(p, now, &m->problems);
 }
 
 /* The build of one that this node has not met is what it was when another did. */
@@ -583,8 +489,29 @@ static bool record_fill(void *arg, const struct store_member *x)
     return true;
 }
 
+/* The last report of a member that has not answered is not shown. */
+static void conditions_fill(struct replication *r, struct member_status *m, struct conditions *out)
+{
+    const struct peer *p = m->self ? NULL : core_peer(r, m->id);
+    struct conditions seen = {};
+    if (p && !m->limits.known) {
+        member_conditions_derive(m, &seen);
+        conditions_date(&seen, &(struct conditions){},
+                        m->seen_ms_ago > 0 ? replication_clock_ms(r) - m->seen_ms_ago : 0);
+        slow_reported_problems(p, clock_steady_ms(), &seen);
+    }
+    const struct conditions *found = m->self ? &r->own_conditions : p && m->limits.known ? &p->conditions : &seen;
+    m->has = conditions_set(found);
+    condition_set_add(&m->has, condition_code_find(slice_str(m->state)));
+    if (out && m->name[0]) /* else it was removed a moment ago */
+        conditions_append(out, found, m->name);
+    conditions_close(&seen);
+}
+
 static void status_done(struct status_wait *w)
 {
+    for (unsigned i = 0; i < w->s->n; i++)
+        conditions_fill(w->r, &w->s->members[i], w->s->conditions);
     list_remove(&w->item);
     w->s->impl = NULL;
     task_post(w->s->home, &w->s->task);
@@ -637,7 +564,7 @@ static void table_fill(struct replication *r, struct replication_status *s)
     s->applied = applier_applied(r->applier);
     s->leader = core_leader(r);
     s->n = 0;
-    self_fill(r, &s->members[s->n++]);
+    s->members[s->n++] = member_report_own(r).status;
     for (unsigned i = 0; i < r->n_peers && s->n < REPLICATION_MEMBERS_MAX; i++)
         peer_fill(r->peers[i], &s->members[s->n++], now);
     s->reconfiguring = true;
@@ -657,7 +584,7 @@ static bool last_answer_take(struct replication_status *s, const struct peer *p)
     if (!m || s->digests || !p->up || !peer_is_distant_standby(p, now) || p->last_status_ms == 0 ||
         now - p->last_status_ms > STANDBY_STATUS_MS)
         return false;
-    answer_fill(m, &p->last_status);
+    answer_fill(m, p);
     m->cached = true;
     m->seen_ms_ago = now - p->last_status_ms;
     return true;
@@ -690,6 +617,8 @@ void replication_status(struct replication *r, struct replication_status *s)
 {
     s->status = 0;
     s->n = 0;
+    if (s->conditions)
+        conditions_close(s->conditions);
     if (!r->member) {
         s->status = ERR_UNAVAILABLE;
         task_post(s->home, &s->task);

@@ -4,6 +4,8 @@
  * begins: what it said before, that one has missed. */
 #include "replication/core/core.h"
 
+#include "replication/core/report_0_8.h"
+
 enum { QUEUED_MAX = 1024 * 1024 }; /* bytes that wait for a peer: above, it misses more. Raft's messages go this way */
 
 struct tell {
@@ -40,11 +42,15 @@ void replication_tell(struct replication *r, uint64_t member, struct slice bytes
 
 /* Who is invited and has not joined, or is unknown, has a certificate and tells nothing. A joiner knows no members yet.
  */
+bool tell_is_heard(struct replication *r, uint64_t from)
+{
+    const struct peer *p = core_peer(r, from);
+    return (p && p->in_config) || r->raft.configuration.n == 0;
+}
+
 void tell_heard(struct replication *r, uint64_t from, struct slice bytes)
 {
-    struct peer *p = core_peer(r, from);
-    bool joined = (p && p->in_config) || r->raft.configuration.n == 0;
-    if (joined && bytes.n <= REPLICATION_TELL_MAX && r->c.told)
+    if (tell_is_heard(r, from) && bytes.n <= REPLICATION_TELL_MAX && !report_0_8_told(r, from, bytes) && r->c.told)
         r->c.told(r->c.arg, from, bytes);
 }
 
@@ -53,6 +59,8 @@ void tell_tick(struct replication *r)
     for (unsigned i = 0; i < r->n_peers; i++) {
         struct peer *p = r->peers[i];
         bool there = p->in_config && core_link(r, p->id);
+        if (there != p->there)
+            member_report_hurry(r);
         if (there && !p->there && r->c.member_up)
             r->c.member_up(r->c.arg, p->id);
         p->there = there;

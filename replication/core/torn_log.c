@@ -14,6 +14,7 @@
  * None of this is needed with a synchronous mark, which costs a second sync for each write. A node uses one where a single power
  * cut can take the quorum, and writes wait for another zone anyway. */
 #include "replication/core/core.h"
+#include "replication/condition.h"
 #include "replication/raft/segments.h"
 
 #include <stdio.h>
@@ -138,10 +139,10 @@ void torn_log_tick(struct replication *r)
         r->peers[i]->log_end = (struct log_end){0}; /* under a leader, logs grow */
 }
 
-void torn_log_problems(struct replication *r, struct member_problems *out)
+void torn_log_problems(struct replication *r, struct conditions *out)
 {
     if (r->torn.active && core_leader(r) == 0)
-        member_problems_add(out, PROBLEM_TORN_LOG,
-                            "the end of its Raft log was damaged, so it votes only when it has heard from every voter: "
-                            "start the other voters");
+        condition_add(out, CONDITION_TORN_LOG,
+                      "the end of its Raft log was damaged, so it votes only when it has heard from every voter: "
+                      "start the other voters");
 }

@@ -34,7 +34,8 @@ struct link {
     bool is_undecided;         /* accepted, and it may yet be diverted */
     uint64_t peer;             /* 0: accepted, not known yet */
     uint64_t peer_incarnation; /* while it is up */
-    struct identity_peer who;  /* since TLS is ready */
+    uint32_t peer_format;
+    struct identity_peer who; /* since TLS is ready */
     char address[160];
     unsigned dead_ms, backoff_ms;
     const struct link_events *ev;

@@ -316,6 +316,7 @@ static void up(struct link *l, const struct link_greeting *g)
 {
     l->alive_ms = l->sent_ms = clock_steady_ms();
     l->peer_incarnation = g->hello.incarnation;
+    l->peer_format = g->hello.format_max;
     state_set(l, LINK_STATE_UP);
     stream_large_writes_enable(l->stream);
     change_log(l, 0, g->hello.version);
@@ -632,6 +633,11 @@ bool link_used_lookup(const struct link *l)
 uint64_t link_peer(const struct link *l)
 {
     return l->peer;
+}
+
+uint32_t link_peer_format(const struct link *l)
+{
+    return l->peer_format;
 }
 
 uint64_t link_peer_incarnation(const struct link *l)

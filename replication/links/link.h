@@ -37,7 +37,7 @@ enum link_frame_type {
     /* control: read index round: {u64 term, u8 no lease} -> LINK_ANSWER {u64 current term,
      * u8 promised (core/lease.c)} */
     LINK_TERM = 5,
-    LINK_STATUS = 6,  /* control: -> LINK_ANSWER with a member_status */
+    LINK_STATUS = 6,  /* control: -> LINK_ANSWER with a report (core/member_report.h) */
     LINK_DIGEST = 7,  /* control: {u64 index} wait until applied there -> LINK_ANSWER {i32 status, u64 index, digest} */
     LINK_MEMBER = 8,  /* control: a forwarded member_request */
     LINK_ANSWER = 9,  /* answers the request of that number */
@@ -51,7 +51,8 @@ enum link_frame_type {
     LINK_RIVAL = 16,      /* control: {u64 incarnation} -> LINK_ANSWER {u8 the receiver insists} (core/duplicate.c) */
     LINK_REPORT = 17,     /* control: a health report (health/report.h) */
     LINK_ZONE_INDEX = 18, /* control: {u64 index} from the leader (core/zone_rule.c) */
-    LINK_BODY_PUT = 20,   /* bulk: a blob record -> LINK_ANSWER {i32 status} after it is durable */
+    LINK_MEMBER_REPORT = 19, /* control: core/member_report.h */
+    LINK_BODY_PUT = 20,      /* bulk: a blob record -> LINK_ANSWER {i32 status} after it is durable */
     /* bulk: {hash, u64 from, u8 hot only} -> LINK_ANSWER {i32 status, u8 0, record}; {i32 0, u8 1, a piece} of a
      * large one. With hot only, the status of a body that is in the bucket is ERR_STALE */
     LINK_BODY_GET = 21,
@@ -119,6 +120,7 @@ bool link_used_lookup(const struct link *l);
 void link_recheck(struct link *l);
 uint64_t link_peer(const struct link *l);
 uint64_t link_peer_incarnation(const struct link *l); /* of a link that is up */
+uint32_t link_peer_format(const struct link *l);      /* likewise: the newest that its build knows */
 int64_t link_seen_ms(const struct link *l);           /* steady clock of the last received byte, 0: never */
 enum { LINK_DATA_BYTES = 4096 };                      /* more than pings and probes */
 int64_t link_data_ms(const struct link *l);           /* the same, of so many bytes at once */

@@ -99,6 +99,5 @@ class Checkout:
         return {*config_entries(self.build / "maild", self.source("/config"), self.read("docs/man/maild.conf.5")),
                 *log_entries(self.source()),
                 *(f"metric {name}" for name in re.findall(r'"((?:merlion|process)_[a-z0-9_]+)"', self.source())),
-                *(f"problem {code}" for code in re.findall(r'(?:#define PROBLEM_\w+|\.code =) "(.*?)"',
-                                                           self.source("/problem") + self.source("node/core/crash/"))),
+                *(f"problem {code}" for code in re.findall(r'CONDITION\(\w+, "(.*?)", (?!STATE)', self.read("replication/conditions.def"))),
                 *(f"alert {name}" for name in re.findall(r"- alert: (\S+)", self.read("deploy/alerts.yml")))}

@@ -206,7 +206,7 @@ MUTANTS = {
     "time-stands-still": [("replication/core/cluster_time.c", """    return (most < ahead ? ahead : most) + steady_ms / 2;
 """, """    return state_ms;
 """)],
-    "status-answer-cut-short": [("replication/core/status.c", "    clock_guard_write(&r->clock_guard, clock_steady_ms(), b);\n", "")],
+    "status-answer-cut-short": [("replication/core/member_report_wire.c", "    clock_guard_write(&report->clock_guard, steady_ms, out);\n", "")],
     "clock-jump-ahead-trusted": [("replication/core/clock_guard.c", "sum_ms > limit_ms || ", "")],
     "clock-jump-back-trusted": [("replication/core/clock_guard.c", " || sum_ms < -limit_ms - g->downtime_ms", "")],
     "clock-trusted-after-restart": [("replication/core/clock_guard.c", " && step_ms <= DOWNTIME_MAX_MS", "")],

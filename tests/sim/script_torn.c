@@ -3,6 +3,7 @@
  *
  * With the two-zone rule the same must hold, although a write that was merely torn no longer restricts the vote. */
 #include "replication/core/core.h"
+#include "replication/condition.h"
 #include "tests/sim/client.h"
 #include "tests/sim/log.h"
 #include "tests/sim/script.h"
@@ -81,9 +82,11 @@ void fault_torn_site(void)
 
 static bool reports_torn_log(const struct sim_node *n)
 {
-    struct member_problems problems = {0};
+    struct conditions problems = {0};
     torn_log_problems(n->r, &problems);
-    return strcmp(problems.codes, PROBLEM_TORN_LOG) == 0;
+    const bool is_reported = conditions_find(&problems, CONDITION_TORN_LOG);
+    conditions_close(&problems);
+    return is_reported;
 }
 
 bool torn_log_needs_recovery(void)

@@ -282,15 +282,16 @@ static json_t *member_json(const struct replication_status *s, const struct memb
 }
 
 /* All that is wrong, a line each: "n2: its clock is 75 s ahead …". A state is one word: what to do about it is beside it. */
-static void problem_add(void *arg, const char *node, const char *code, struct slice what)
+static void problem_add(json_t *arg, const struct condition *c)
 {
+    const char *node = c->subject, *code = c->code_text;
     char text[1200];
     struct problem_advice a;
-    snprintf(text, sizeof text, "%s: %.*s", node, (int)what.n, (const char *)what.p);
+    snprintf(text, sizeof text, "%s: %s", node, c->detail);
     json_array_append_new(json_object_get(arg, "problems"), json_string(text));
     json_array_append_new(json_object_get(arg, "codes"), json_string(code));
-    problem_explain(node, code, what, json_object_get(arg, "led") != NULL, &a);
-    json_array_append_new(json_object_get(arg, "advice"), json_string(memchr(what.p, ' ', what.n) ? "" : a.advice));
+    problem_explain(c, json_object_get(arg, "led") != NULL, &a);
+    json_array_append_new(json_object_get(arg, "advice"), json_string(strchr(c->detail, ' ') ? "" : a.advice));
     json_array_append_new(json_object_get(arg, "fixes"), json_string(a.fix));
     json_array_append_new(json_object_get(arg, "runbooks"), json_string(a.runbook));
 }
@@ -317,7 +318,10 @@ static void status_got(struct task *t)
     }
     if (leader)
         json_object_set_new(wrong, "led", json_true());
-    problems_find(s, c->host->services, problem_add, wrong);
+    problems_find(s, c->host->services);
+    CONDITIONS_EACH(one, s->conditions)
+        if (condition_kinds[one->code].severity >= SEVERITY_WARNING)
+            problem_add(wrong, one);
     char upgrade[512];
     upgrade_tell(s, upgrade, sizeof upgrade);
     json_t *data = json_pack("{s:s, s:I, s:I, s:I, s:s?, s:o, s:O, s:O, s:s}", "cluster", id, "term",

@@ -188,22 +188,22 @@ static int status_work(struct storage_command *c, struct err_detail *e)
 
 /* ---- main loop ---- */
 
-static void problem_add(void *arg, const char *node, const char *code, struct slice what)
+static void problem_add(json_t *problems, const struct condition *c)
 {
     struct problem_advice advice;
-    if (!slice_istarts(slice_str(code), SLICE_LITERAL("storage-")))
+    if (!slice_istarts(slice_str(c->code_text), SLICE_LITERAL("storage-")))
         return;
-    problem_explain(node, code, what, true, &advice);
-    json_array_append_new(arg, json_pack("{s:s, s:s, s:o, s:s}", "node", node, "code", code, "text", admin_text(what),
-                                         "advice", advice.advice));
+    problem_explain(c, true, &advice);
+    json_array_append_new(problems, json_pack("{s:s, s:s, s:o, s:s}", "node", c->subject, "code", c->code_text, "text",
+                                              admin_text(slice_str(c->detail)), "advice", advice.advice));
 }
 
 static void nodes_answered(struct task *task)
 {
     struct admin_call *call = container_of(task, struct admin_call, status.task);
     json_t *problems = json_array();
-    for (unsigned i = 0; call->status.status == 0 && i < call->status.n; i++)
-        problems_find_member(&call->status.members[i], problem_add, problems);
+    CONDITIONS_EACH(c, &call->conditions)
+        problem_add(problems, c);
     storage_command_start(call, status_work, json_pack("{s:o}", "problems", problems));
 }
 

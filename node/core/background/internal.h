@@ -23,6 +23,7 @@ struct entry {
     int64_t due_ms;
     bool is_woken;
     struct background_status status;
+    struct conditions conditions; /* of the last run */
 };
 
 struct background {

@@ -4,7 +4,6 @@
 #define NODE_CORE_BACKGROUND_JOB_H
 
 #include "node/core/runtime/services.h"
-#include "replication/problems.h"
 
 /* What `run` may return besides 0 and an error code. ERR_CANCELED is no failure either. */
 enum {
@@ -18,10 +17,10 @@ struct background_job {
     struct replication_now now; /* when the run began; all zero on a node that is no member */
 
     /* Results of a run, reset before each. */
-    struct err_detail error;         /* may explain an error code */
-    struct member_problems problems; /* in mailctl status until the next run ends, or the job pauses */
-    const char *waits_for;           /* a condition that its row cannot state; a static text */
-    int64_t rest_ms;                 /* until the next run; preset from its row */
+    struct err_detail error;      /* may explain an error code */
+    struct conditions conditions; /* in mailctl status until the next run ends, or the job pauses */
+    const char *waits_for;        /* a condition that its row cannot state; a static text */
+    int64_t rest_ms;              /* until the next run; preset from its row */
     /* Why work that the job started or supervises has failed. Every run sets it for as long as that is true. It is the
      * job's result in mailctl node jobs, but raises no problem. */
     struct err_detail work_error;

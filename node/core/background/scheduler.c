@@ -1,6 +1,7 @@
 #include "node/core/background/internal.h"
 
 #include "base/clock.h"
+#include "replication/condition.h"
 #include "replication/health.h"
 
 #include <stdarg.h>
@@ -127,6 +128,17 @@ static void result_record(struct entry *e, int status, bool is_excused)
 
 static void soon_fired(uv_timer_t *t);
 
+/* Under the lock. */
+static void conditions_keep(struct entry *e, const struct conditions *found)
+{
+    conditions_close(&e->conditions);
+    conditions_append(&e->conditions, found, "");
+    e->status.condition.text[0] = 0;
+    CONDITIONS_EACH(c, found)
+        if (!e->status.condition.text[0] && condition_kinds[c->code].severity > SEVERITY_NOTICE)
+            err_set(&e->status.condition, 0, "%s", c->detail);
+}
+
 void background_finish(struct background_job *job, int status)
 {
     struct entry *e = entry_of(job);
@@ -139,7 +151,7 @@ void background_finish(struct background_job *job, int status)
         e->totals.failures++;
     e->status.work_error = job->work_error;
     e->status.waits_for = job->waits_for;
-    e->status.problems = job->problems;
+    conditions_keep(e, &job->conditions);
     e->status.report[0] = 0;
     e->status.is_running = false;
     e->due_ms = e->is_woken ? clock_steady_ms() : due_after(e, job->rest_ms);
@@ -155,7 +167,8 @@ void background_finish(struct background_job *job, int status)
 static void job_run(struct entry *e)
 {
     struct background_job *job = &e->job;
-    job->error.text[0] = job->work_error.text[0] = job->problems.texts[0] = job->problems.codes[0] = 0;
+    job->error.text[0] = job->work_error.text[0] = 0;
+    conditions_close(&job->conditions);
     job->waits_for = NULL;
     job->rest_ms = e->row.every_ms;
     e->has_run = true;
@@ -181,7 +194,8 @@ static void job_hold(struct entry *e, const char *obstacle, const struct replica
     st->waits_for = obstacle;
     st->is_running = e->is_woken = false;
     st->streak = 0;
-    st->work_error.text[0] = st->problems.texts[0] = st->problems.codes[0] = 0;
+    st->work_error.text[0] = 0;
+    conditions_keep(e, &(struct conditions){});
     if (is_on_thread(e))
         e->due_ms = due_after(e, e->row.every_ms);
     else if ((e->row.needs & NEEDS_LEADER) && !now->is_leader)
@@ -315,11 +329,22 @@ void background_free(struct background **bp)
 {
     struct background *b = *bp;
     *bp = NULL;
-    for (size_t i = b->n; i-- > 0;)
+    for (size_t i = b->n; i-- > 0;) {
         if (!b->entries[i].row.is_off && b->entries[i].row.calls.close)
             b->entries[i].row.calls.close(&b->entries[i].job);
+        conditions_close(&b->entries[i].job.conditions);
+        conditions_close(&b->entries[i].conditions);
+    }
     pthread_mutex_destroy(&b->lock);
     mem_free(b);
+}
+
+void background_conditions(struct background *b, struct conditions *out)
+{
+    pthread_mutex_lock(&b->lock);
+    for (size_t i = 0; i < b->n; i++)
+        conditions_append(out, &b->entries[i].conditions, "");
+    pthread_mutex_unlock(&b->lock);
 }
 
 bool background_status_get(struct background *b, size_t index, struct background_status *status_r)

@@ -76,11 +76,13 @@ struct background_status {
     unsigned streak;
     int64_t streak_ms;
     struct background_totals *totals; /* valid until background_free */
-    struct member_problems problems;
+    struct err_detail condition;      /* the detail of the first problem that its last run found */
     struct err_detail work_error;
     char report[80]; /* background_report */
 };
 /* Any thread. False: there is no row with that index. */
 bool background_status_get(struct background *b, size_t index, struct background_status *status_r);
+/* Appends what the last run of each job has found. Any thread. */
+void background_conditions(struct background *b, struct conditions *out);
 
 #endif

@@ -1,13 +1,12 @@
 #include "node/core/cluster/forecast.h"
 
+#include "replication/condition.h"
+
 static unsigned duties_of(const struct member_status *m)
 {
-    const bool is_full = strstr(m->state, "-full") != NULL;
-    if (!is_full && strcmp(m->state, "ok") != 0 && strcmp(m->state, "slow") != 0)
-        return 0;
-    const bool can_store = !is_full && !strstr(m->problems.codes, PROBLEM_DISK_STALLED);
-    const unsigned clients = can_store ? DUTIES_CLIENTS : 1U << DUTY_READ;
-    return (m->limits.no_clients ? 0 : clients) | (m->limits.no_deliveries ? 0 : DUTIES_OUTBOUND);
+    const unsigned configured =
+        (m->limits.no_clients ? 0 : DUTIES_CLIENTS) | (m->limits.no_deliveries ? 0 : DUTIES_OUTBOUND);
+    return configured & ~condition_set_takes(&m->has);
 }
 
 void forecast_conditions(const struct replication_status *s, const struct cluster_conditions *known,

@@ -3,8 +3,8 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "node/core/cluster/notices.h"
-#include "node/core/cluster/problem_table.h"
 #include "node/core/cluster/problems.h"
+#include "replication/condition.h"
 #include "store/queue.h"
 
 #include <stdlib.h>
@@ -18,7 +18,8 @@ struct health_report {
     struct list waiting;
     int64_t made_ms; /* steady clock; 0: never */
     json_t *data;
-    unsigned counts[]; /* of the problems in `data`, by row of problem_kinds */
+    struct conditions conditions;
+    unsigned counts[CONDITION_CODES]; /* of the problems in `data` */
 };
 
 static json_t *number(uint64_t n)
@@ -51,14 +52,14 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     return row;
 }
 
-static void problem_add(void *arg, const char *node, const char *code, struct slice what)
+static void problem_add(struct health_report *r, const struct condition *c)
 {
-    struct health_report *r = arg;
+    const char *node = c->subject, *code = c->code_text;
     json_t *root = r->data;
     struct problem_advice a;
-    r->counts[problem_kind_find(code) - problem_kinds]++;
-    bool is_outage = strcmp(code, PROBLEM_PROBE_FAILING) == 0 && !*r->source.probe_passes;
-    if (problem_explain(node, code, what, json_object_get(root, "leader") != NULL, &a))
+    r->counts[c->code]++;
+    bool is_outage = c->code == CONDITION_PROBE_FAILING && !*r->source.probe_passes;
+    if (problem_explain(c, json_object_get(root, "leader") != NULL, &a))
         json_array_append_new(json_object_get(root, "problems"),
                               json_pack("{s:s, s:[s], s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "node", node, "nodes",
                                         node, "code", code, "title", a.title, "advice", a.advice, "command", a.command,
@@ -118,7 +119,10 @@ static void members_write(struct health_report *r, json_t *root)
     }
     json_object_set_new(root, "members", members);
     json_object_set_new(root, "problems", json_array());
-    problems_find(s, r->source.services, problem_add, r);
+    problems_find(s, r->source.services);
+    CONDITIONS_EACH(c, &r->conditions)
+        if (condition_kinds[c->code].severity >= SEVERITY_WARNING)
+            problem_add(r, c);
     health_report_group(json_object_get(root, "problems"), answering);
 }
 
@@ -148,7 +152,7 @@ static void report_write(struct health_report *r)
                              (int)r->source.now->voters_reachable);
     json_decref(r->data);
     r->data = root;
-    memset(r->counts, 0, problem_kind_count * sizeof r->counts[0]);
+    memset(r->counts, 0, sizeof r->counts);
     if (r->source.services->replication) {
         members_write(r, root);
         mail_write(r, root);
@@ -178,7 +182,8 @@ static void members_ask(struct health_report *r)
     if (r->asking)
         return;
     r->asking = true;
-    r->status = (struct replication_status){.task.run = status_got, .home = r->source.home, .timeout_ms = ASK_MS};
+    r->status = (struct replication_status){
+        .task.run = status_got, .home = r->source.home, .timeout_ms = ASK_MS, .conditions = &r->conditions};
     replication_status(r->source.services->replication, &r->status);
 }
 
@@ -199,9 +204,10 @@ void health_report_get(struct health_report *r, struct health_report_request *re
 static void problems_write(void *arg, const char *name, struct buf *out)
 {
     struct health_report *r = arg;
-    for (size_t i = 0; i < problem_kind_count; i++)
-        buf_printf(out, "%s{code=\"%s\",grave=\"%s\"} %u\n", name, problem_kinds[i].code,
-                   problem_kinds[i].grave ? "yes" : "no", r->counts[i]);
+    for (size_t i = 0; i < CONDITION_CODES; i++)
+        if (condition_kinds[i].severity >= SEVERITY_WARNING)
+            buf_printf(out, "%s{code=\"%s\",grave=\"%s\"} %u\n", name, condition_kinds[i].code,
+                       condition_kinds[i].severity == SEVERITY_CRITICAL ? "yes" : "no", r->counts[i]);
     if (r->source.services->replication && !is_fresh(r))
         members_ask(r);
 }
@@ -224,7 +230,7 @@ void health_report_metrics(struct health_report *r, struct metrics *m)
 
 struct health_report *health_report_new(const struct health_report_source *source)
 {
-    struct health_report *r = mem_zalloc(sizeof *r + problem_kind_count * sizeof r->counts[0]);
+    struct health_report *r = mem_zalloc(sizeof *r);
     r->source = *source;
     list_init(&r->waiting);
     return r;
@@ -232,8 +238,10 @@ struct health_report *health_report_new(const struct health_report_source *sourc
 
 void health_report_free(struct health_report **r)
 {
-    if (*r)
-        json_decref((*r)->data);
+    if (!*r)
+        return;
+    json_decref((*r)->data);
+    conditions_close(&(*r)->conditions);
     mem_free(*r);
     *r = NULL;
 }

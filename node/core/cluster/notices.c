@@ -163,7 +163,7 @@ static json_t *crashes_notice(struct store *store)
     unsigned n = 0;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i), *node = json_object_get(row, "node");
-        if (crash_report_problem(row))
+        if (crash_report_condition(row) != CONDITION_NODE_CRASHED)
             continue;
         n++;
         if (!json_object_get(seen, json_string_value(node)))

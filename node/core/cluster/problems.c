@@ -1,7 +1,6 @@
 #include "node/core/cluster/problems.h"
 
 #include "base/json.h"
-#include "node/core/cluster/problem_table.h"
 #include "node/core/cluster/redundancy.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/cluster/srs_setting.h"
@@ -9,6 +8,7 @@
 #include "node/core/crash/records.h"
 #include "node/core/crash/report.h"
 #include "node/core/settings/journal.h"
+#include "replication/condition.h"
 #include "store/forwards.h"
 #include "store/queue.h"
 #include "store/safe_defaults.h"
@@ -21,17 +21,6 @@ enum { RENEWAL_MS = 60 * 1000 /* takes some seconds */ };
 enum { FORWARD_STEPS = 20000 /* a few milliseconds */ };
 
 /* ---- what there is ---- */
-
-/* A state that is no passing one. */
-static bool is_trouble(const struct member_status *m)
-{
-    static const char *const troubles[] = {"unreachable", "no-answer",  "refused",    "no-leader",
-                                           "disk-full",   "state-full", "memory-full"};
-    for (size_t i = 0; i < sizeof troubles / sizeof troubles[0]; i++)
-        if (strcmp(m->state, troubles[i]) == 0)
-            return true;
-    return false;
-}
 
 static size_t find(struct slice text, const char *mark)
 {
@@ -46,24 +35,8 @@ bool problems_member_answers(const struct member_status *m)
 
 const char *problems_member_state(const struct member_status *m)
 {
-    bool has_left = strcmp(m->state, "ok") == 0 && strstr(m->problems.codes, PROBLEM_OUT_OF_SERVICE);
-    return has_left ? PROBLEM_OUT_OF_SERVICE : m->state;
-}
-
-void problems_find_member(const struct member_status *m, problem_each *each, void *arg)
-{
-    struct slice rest = slice_str(m->problems.texts), codes = slice_str(m->problems.codes);
-    if (is_trouble(m))
-        each(arg, m->name, m->state, slice_str(m->state));
-    if (m->lost)
-        each(arg, m->name, "bodies-lost", SLICE_LITERAL("mail is lost: no reachable node has the message bodies"));
-    while (rest.n) {
-        char code[sizeof m->problems.codes];
-        struct slice text = slice_first(rest, find(rest, "; ")), word = slice_word(&codes);
-        snprintf(code, sizeof code, "%.*s", (int)word.n, word.n ? (const char *)word.p : "");
-        each(arg, m->name, code, text);
-        rest = slice_from(rest, text.n + 2);
-    }
+    bool has_left = strcmp(m->state, "ok") == 0 && condition_set_has(&m->has, CONDITION_OUT_OF_SERVICE);
+    return has_left ? condition_kinds[CONDITION_OUT_OF_SERVICE].code : m->state;
 }
 
 static bool votes_in(const struct member_status *m, const char *zone)
@@ -88,20 +61,20 @@ static bool is_first_of_zone(const struct replication_status *s, unsigned at)
 }
 
 /* Said where there are several zones: then one more node, or one that is moved, helps. */
-static void places_judge(const struct replication_status *s, problem_each *each, void *arg)
+static void places_judge(const struct replication_status *s, struct conditions *out)
 {
     unsigned voters = voters_in(s, NULL);
     for (unsigned i = 0; i < s->n; i++) {
         const char *zone = s->members[i].zone;
         unsigned here = voters_in(s, zone);
         if (zone[0] && is_first_of_zone(s, i) && here < voters && voters - here < voters / 2 + 1)
-            each(arg, zone, "zone-holds-quorum",
-                 SLICE_LITERAL(
-                     "losing this zone loses the quorum and stops mail service: spread the nodes over three zones"));
+            condition_add_for(
+                out, CONDITION_ZONE_HOLDS_QUORUM, zone,
+                "losing this zone loses the quorum and stops mail service: spread the nodes over three zones");
     }
 }
 
-static void duties_judge(const struct replication_status *s, problem_each *each, void *arg)
+static void duties_judge(const struct replication_status *s, struct conditions *out)
 {
     unsigned servers = 0, senders = 0, drained_servers = 0, drained_senders = 0;
     bool is_reported = false;
@@ -115,24 +88,24 @@ static void duties_judge(const struct replication_status *s, problem_each *each,
         senders += works && !m->limits.no_deliveries;
         drained_servers += works && !m->limits.no_clients && is_drained;
         drained_senders += works && !m->limits.no_deliveries && is_drained;
-        is_reported = is_reported || strstr(m->problems.codes, PROBLEM_NO_NODE_SERVES); /* after alert.delay_s */
+        is_reported = is_reported || condition_set_has(&m->has, CONDITION_NO_NODE_SERVES); /* after alert.delay_s */
     }
     if (servers > 0 && drained_servers == servers && !is_reported)
-        each(arg, "cluster", PROBLEM_NO_NODE_SERVES,
-             SLICE_LITERAL("no client is served, because every reachable node that serves clients is drained: run "
-                           "mailctl node undrain NAME"));
+        condition_add_for(out, CONDITION_NO_NODE_SERVES, "cluster",
+                          "no client is served, because every reachable node that serves clients is drained: run "
+                          "mailctl node undrain NAME");
     if (senders > 0 && drained_senders == senders && drained_servers < servers)
-        each(arg, "cluster", "no-node-sends",
-             SLICE_LITERAL("outbound mail waits, because every reachable node that sends is drained: run mailctl node "
-                           "undrain NAME"));
+        condition_add_for(out, CONDITION_NO_NODE_SENDS, "cluster",
+                          "outbound mail waits, because every reachable node that sends is drained: run mailctl node "
+                          "undrain NAME");
     if (servers == 0)
-        each(arg, "cluster", "no-node-serves",
-             SLICE_LITERAL("no client is served, because every reachable node has clients = no: start a node that "
-                           "serves them, or remove that line from one maild.conf and restart the node"));
+        condition_add_for(out, CONDITION_NO_NODE_SERVES, "cluster",
+                          "no client is served, because every reachable node has clients = no: start a node that "
+                          "serves them, or remove that line from one maild.conf and restart the node");
     if (senders == 0)
-        each(arg, "cluster", "no-node-sends",
-             SLICE_LITERAL("outbound mail waits, because every reachable node has deliveries = 0: start a node that "
-                           "sends, or remove that line from one maild.conf and restart the node"));
+        condition_add_for(out, CONDITION_NO_NODE_SENDS, "cluster",
+                          "outbound mail waits, because every reachable node has deliveries = 0: start a node that "
+                          "sends, or remove that line from one maild.conf and restart the node");
 }
 
 static const struct limit {
@@ -174,7 +147,7 @@ static bool limit_values(const struct replication_status *s, const struct limit 
     return differ;
 }
 
-void problems_find_limits(const struct replication_status *s, problem_each *each, void *arg)
+void problems_find_limits(const struct replication_status *s, struct conditions *out)
 {
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         struct buf text = {0};
@@ -185,13 +158,14 @@ void problems_find_limits(const struct replication_status *s, problem_each *each
             "): senders may get different answers from different nodes. Set the same value in each maild.conf, and "
             "restart the nodes that change");
         if (differ)
-            each(arg, "cluster", "limits-differ", buf_slice(&text));
+            condition_add_for(out, CONDITION_LIMITS_DIFFER, "cluster", "%.*s", (int)buf_len(&text),
+                              (const char *)buf_slice(&text).p);
         buf_close(&text);
     }
 }
 
 /* Whoever has an old certificate is let in with it until the node has a new one. */
-static void unrenewed(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
+static void unrenewed(const struct replication_status *s, struct services *services, struct conditions *out)
 {
     struct store_view *v;
     int64_t now = replication_time_ms(services->replication);
@@ -203,14 +177,14 @@ static void unrenewed(const struct replication_status *s, struct services *servi
         struct store_member x;
         bool old = store_member_get(v, m->id, &x) == 0 && x.instance != 0 && x.pinned_ms < (int64_t)since;
         if (old && (!(m->reachable || m->self) || now - (int64_t)since > RENEWAL_MS))
-            each(arg, m->name, "node-certificate-not-renewed",
-                 SLICE_LITERAL("its node certificate is not renewed yet, so the old one is still valid: bring the node "
-                               "back or, if its disk is compromised, run mailctl node remove --compromised"));
+            condition_add_for(out, CONDITION_NODE_CERTIFICATE_NOT_RENEWED, m->name,
+                              "its node certificate is not renewed yet, so the old one is still valid: bring the node "
+                              "back or, if its disk is compromised, run mailctl node remove --compromised");
     }
     store_view_close(&v);
 }
 
-static void journal(struct services *services, problem_each *each, void *arg)
+static void journal(struct services *services, struct conditions *out)
 {
     struct store_view *v;
     if (store_view_open(services->store, &v))
@@ -219,27 +193,27 @@ static void journal(struct services *services, problem_each *each, void *arg)
     bool waits = store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
     store_view_close(&v);
     if (broken)
-        each(arg, "journal.to", "journal-undeliverable",
-             required ? SLICE_LITERAL("journal copies cannot be delivered, so mail that must be journaled is deferred: "
-                                      "check that the journal mailbox exists and is not full")
-             : waits  ? SLICE_LITERAL("journal copies cannot be delivered, so they wait in the queue: check that the "
-                                       "journal mailbox exists and is not full")
-                      : SLICE_LITERAL("journal copies cannot be delivered, so mail is not journaled: check that the "
-                                       "journal mailbox exists and is not full"));
+        condition_add_for(out, CONDITION_JOURNAL_UNDELIVERABLE, "journal.to", "%s",
+                          required ? "journal copies cannot be delivered, so mail that must be journaled is deferred: "
+                                     "check that the journal mailbox exists and is not full"
+                          : waits  ? "journal copies cannot be delivered, so they wait in the queue: check that the "
+                                     "journal mailbox exists and is not full"
+                                   : "journal copies cannot be delivered, so mail is not journaled: check that the "
+                                     "journal mailbox exists and is not full");
 }
 
-static void space(struct services *services, problem_each *each, void *arg)
+static void space(struct services *services, struct conditions *out)
 {
     struct replication_now now;
     replication_now(services->replication, &now);
     if (now.others_full)
-        each(arg, "cluster", "cluster-disk-full",
-             SLICE_LITERAL("no node accepts new mail, because too few have free disk space: free up disk space. "
-                           "Reading and deleting still work"));
+        condition_add_for(out, CONDITION_CLUSTER_DISK_FULL, "cluster",
+                          "no node accepts new mail, because too few have free disk space: free up disk space. "
+                          "Reading and deleting still work");
 }
 
 /* Journal copies that the archive refuses, and failed mail that has no postmaster to go to. */
-static void queue_stuck(struct services *services, problem_each *each, void *arg)
+static void queue_stuck(struct services *services, struct conditions *out)
 {
     struct store_view *v;
     struct store_queue_totals t;
@@ -248,19 +222,18 @@ static void queue_stuck(struct services *services, problem_each *each, void *arg
         return;
     store_queue_totals(v, &t);
     store_view_close(&v);
-    int n = snprintf(text, sizeof text,
-                     "journal copies are not reaching the archive, %llu queued: mailctl queue list shows its replies. "
-                     "They are retried automatically, or immediately with mailctl queue flush",
-                     (unsigned long long)t.late);
+    snprintf(text, sizeof text,
+             "journal copies are not reaching the archive, %llu queued: mailctl queue list shows its replies. "
+             "They are retried automatically, or immediately with mailctl queue flush",
+             (unsigned long long)t.late);
     if (t.late)
-        each(arg, "journal.to", "journal-delayed", slice_make(text, (size_t)n));
-    n = snprintf(
-        text, sizeof text,
-        "failed mail cannot be bounced, %llu deliveries stay queued: set a local mailbox with mailctl settings "
-        "set postmaster ADDRESS, then run mailctl queue flush",
-        (unsigned long long)t.unreported);
+        condition_add_for(out, CONDITION_JOURNAL_DELAYED, "journal.to", "%s", text);
+    snprintf(text, sizeof text,
+             "failed mail cannot be bounced, %llu deliveries stay queued: set a local mailbox with mailctl settings "
+             "set postmaster ADDRESS, then run mailctl queue flush",
+             (unsigned long long)t.unreported);
     if (t.unreported)
-        each(arg, "postmaster", "bounce-undeliverable", slice_make(text, (size_t)n));
+        condition_add_for(out, CONDITION_BOUNCE_UNDELIVERABLE, "postmaster", "%s", text);
 }
 
 /* Each call continues the search of the previous one, so a large directory takes several. */
@@ -274,7 +247,7 @@ static bool has_forward(struct store_view *v)
     return found;
 }
 
-static void forwards(struct services *services, problem_each *each, void *arg)
+static void forwards(struct services *services, struct conditions *out)
 {
     struct store_view *v;
     struct srs_setting srs;
@@ -285,48 +258,47 @@ static void forwards(struct services *services, problem_each *each, void *arg)
     buf_wipe(&srs.text);
     store_view_close(&v);
     if (unprotected)
-        each(arg, "queue.srs", "forwards-without-srs",
-             SLICE_LITERAL("aliases forward to other servers without SRS, so that mail fails SPF there: run mailctl "
-                           "settings set queue.srs auto, or set it to off to hide this warning"));
+        condition_add_for(out, CONDITION_FORWARDS_WITHOUT_SRS, "queue.srs",
+                          "aliases forward to other servers without SRS, so that mail fails SPF there: run mailctl "
+                          "settings set queue.srs auto, or set it to off to hide this warning");
 }
 
 /* The newest few of each kind. */
-static void crashes(struct services *services, problem_each *each, void *arg)
+static void crashes(struct services *services, struct conditions *out)
 {
     enum { NAMED_MAX = 5 };
     json_t *rows = crash_report(services->store);
     unsigned named[2] = {0};
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        const char *code = crash_report_problem(row);
-        bool is_message = code && strcmp(code, PROBLEM_MESSAGE_BLOCKED) == 0;
+        const enum condition_code code = crash_report_condition(row);
+        bool is_message = code == CONDITION_MESSAGE_BLOCKED;
         struct buf text = {0};
-        if (!code || named[is_message]++ >= NAMED_MAX)
+        if (code == CONDITION_NODE_CRASHED || named[is_message]++ >= NAMED_MAX)
             continue;
         buf_printf(&text, "crash in %s, which %s: see mailctl crash show %s", json_get_text(row, "serving"),
                    is_message ? "is no longer parsed" : "now gets a temporary error", json_get_text(row, "id"));
-        each(arg, json_get_text(row, "node"), code, buf_slice(&text));
+        condition_add_for(out, code, json_get_text(row, "node"), "%.*s", (int)buf_len(&text),
+                          (const char *)buf_slice(&text).p);
         buf_close(&text);
     }
     json_decref(rows);
 }
 
-void problems_find(const struct replication_status *s, struct services *services, problem_each *each, void *arg)
+void problems_find(const struct replication_status *s, struct services *services)
 {
-    for (unsigned i = 0; i < s->n; i++)
-        if (s->members[i].name[0]) /* else it was removed a moment ago */
-            problems_find_member(&s->members[i], each, arg);
-    space(services, each, arg);
-    unrenewed(s, services, each, arg);
-    redundancy_problems_find(s, services, each, arg);
-    places_judge(s, each, arg);
-    zones_problems_find(services->replication, each, arg);
-    duties_judge(s, each, arg);
-    problems_find_limits(s, each, arg);
-    journal(services, each, arg);
-    queue_stuck(services, each, arg);
-    forwards(services, each, arg);
-    crashes(services, each, arg);
+    struct conditions *out = s->conditions;
+    space(services, out);
+    unrenewed(s, services, out);
+    redundancy_problems_find(s, services, out);
+    places_judge(s, out);
+    zones_problems_find(services->replication, out);
+    duties_judge(s, out);
+    problems_find_limits(s, out);
+    journal(services, out);
+    queue_stuck(services, out);
+    forwards(services, out);
+    crashes(services, out);
 }
 
 /* ---- what to do ---- */
@@ -341,18 +313,31 @@ static void own_words(const char *node, struct slice what, struct problem_advice
     a->advice[0] = (char)toupper((unsigned char)a->advice[0]);
 }
 
-bool problem_explain(const char *node, const char *code, struct slice what, bool led, struct problem_advice *a_r)
+/* While there is no leader, each node that returns may complete the majority. */
+static const struct condition_kind unreachable_without_leader = {
+    .severity = SEVERITY_CRITICAL,
+    .says = "is unreachable",
+    .advice = "Start it. Mail service resumes as soon as a majority of the nodes is running. If too many nodes are "
+              "permanently lost, recover from quorum loss with `maild recover` on a surviving node.",
+    .command = "systemctl start maild",
+    .fix = "systemctl start maild",
+    .runbook = "runbooks/quorum-loss.md#quorum-loss"};
+
+bool problem_explain(const struct condition *c, bool led, struct problem_advice *a_r)
 {
-    const struct problem_kind *r =
-        !led && strcmp(code, "unreachable") == 0 ? &problem_unreachable_without_leader : problem_kind_find(code);
-    *a_r = (struct problem_advice){
-        .command = r->command ? r->command : "", .fix = r->fix ? r->fix : "", .runbook = r->runbook, .grave = r->grave};
-    own_words(node, what, a_r);
+    const char *node = c->subject;
+    const struct condition_kind *r =
+        !led && c->code == CONDITION_UNREACHABLE ? &unreachable_without_leader : &condition_kinds[c->code];
+    *a_r = (struct problem_advice){.command = r->command ? r->command : "",
+                                   .fix = r->fix ? r->fix : "",
+                                   .runbook = r->runbook,
+                                   .grave = r->severity == SEVERITY_CRITICAL};
+    own_words(node, slice_str(c->detail), a_r);
     if (r->says)
         snprintf(a_r->title, sizeof a_r->title, "%s %s", node, r->says);
     if (r->advice)
         snprintf(a_r->advice, sizeof a_r->advice, "%s", r->advice);
     a_r->here = strncmp(r->fix ? r->fix : a_r->command, "mailctl ", 8) == 0;
     /* Its own words say why, or those about the nodes that lack. */
-    return strcmp(code, "refused") != 0 && strcmp(code, "no-leader") != 0;
+    return c->code != CONDITION_REFUSED && c->code != CONDITION_NO_LEADER;
 }

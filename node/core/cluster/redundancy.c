@@ -1,6 +1,7 @@
 #include "node/core/cluster/redundancy.h"
 
 #include "node/core/cluster/setting.h"
+#include "replication/condition.h"
 #include "replication/joining.h"
 
 enum { VOTER = 1, STANDBY = 0 };
@@ -50,8 +51,7 @@ static const char *delay_text(const struct member_status *m, bool expired)
     return "it has not caught up yet, so the cluster lacks a voter: follow its progress with mailctl status --watch";
 }
 
-void redundancy_problems_find(const struct replication_status *s, struct services *services, problem_each *each,
-                              void *arg)
+void redundancy_problems_find(const struct replication_status *s, struct services *services, struct conditions *out)
 {
     struct store_view *v;
     unsigned voters = 0;
@@ -71,15 +71,15 @@ void redundancy_problems_find(const struct replication_status *s, struct service
             continue;
         bool expired = has_expired(v, m, replication_time_ms(services->replication));
         if (has_shrunk || expired)
-            each(arg, m->name, PROBLEM_VOTER_MISSING, slice_str(delay_text(m, expired)));
+            condition_add_for(out, CONDITION_VOTER_MISSING, m->name, "%s", delay_text(m, expired));
         awaited++;
     }
     store_view_close(&v);
     if (voters == 2 && ready == 0)
-        each(arg, "cluster", PROBLEM_TWO_VOTERS,
-             SLICE_LITERAL("losing either of the two voters stops mail service: add a third node"));
+        condition_add_for(out, CONDITION_TWO_VOTERS, "cluster",
+                          "losing either of the two voters stops mail service: add a third node");
     if (voters > 2 && too_few && has_shrunk && awaited == 0)
-        each(arg, "cluster", PROBLEM_VOTER_MISSING,
-             SLICE_LITERAL("a removed voter has not been replaced: add a node, or lower voters in [peer] of each "
-                           "maild.conf"));
+        condition_add_for(out, CONDITION_VOTER_MISSING, "cluster",
+                          "a removed voter has not been replaced: add a node, or lower voters in [peer] of each "
+                          "maild.conf");
 }

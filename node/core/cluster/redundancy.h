@@ -4,11 +4,7 @@
 
 #include "node/core/cluster/problems.h"
 
-#define PROBLEM_TWO_VOTERS "two-voters"
-#define PROBLEM_VOTER_MISSING "voter-missing"
-
-void redundancy_problems_find(const struct replication_status *s, struct services *services, problem_each *each,
-                              void *arg);
+void redundancy_problems_find(const struct replication_status *s, struct services *services, struct conditions *out);
 /* A node is on its way into a cluster that has never lost a member. */
 bool redundancy_is_growing(const struct replication_status *s);
 

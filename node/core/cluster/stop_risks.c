@@ -1,6 +1,7 @@
 #include "node/core/cluster/stop_risks.h"
 
 #include "node/core/cluster/forecast.h"
+#include "replication/condition.h"
 #include "replication/health.h"
 
 #include <stdio.h>
@@ -18,13 +19,7 @@ struct rest {
 /* It votes and stores mail. A draining node does too, but it may stop at any moment. */
 static bool is_available(const struct member_status *m)
 {
-    static const char *const states[] = {"ok", "starting", "catching-up", "slow", "state-full", "memory-full"};
-    if (strstr(m->problems.codes, PROBLEM_DISK_STALLED) || strstr(m->problems.codes, PROBLEM_TORN_LOG))
-        return false;
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
-        if (strcmp(m->state, states[i]) == 0)
-            return true;
-    return false;
+    return !(condition_set_takes(&m->has) & TAKES_REPLICA);
 }
 
 /* Members report only how many bodies they lack. So one of them must lack none, apart from those that no node has. */

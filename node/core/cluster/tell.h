@@ -11,12 +11,9 @@ enum tell_kind {
     TELL_QUESTION,  /* node/core/cluster/questions.h */
     TELL_HEARD,     /* the same: the answer will come */
     TELL_ANSWER,
-    TELL_GREYS,     /* node/transport/inbound/checks/checks.h: who sent mail that nobody answers for */
-    TELL_LIMITS,    /* node/core/cluster/debts.h: how much was done of what has a limit */
-    TELL_READINESS, /* node/operations/readiness/peers.h: a node's configuration and test results */
-    TELL_WAYS,      /* node/operations/balancers/report.h: what a node sees of the load balancers */
-    TELL_READ_ONLY, /* node/operations/readiness/read_only.h: the applied index of a survivor that could serve */
-    TELL_REPACK,    /* node/operations/maintenance/repack.h: a node has or wants the turn to repack */
+    TELL_GREYS,       /* node/transport/inbound/checks/checks.h: who sent mail that nobody answers for */
+    TELL_LIMITS,      /* node/core/cluster/debts.h: how much was done of what has a limit */
+    TELL_REPACK = 12, /* node/operations/maintenance/repack.h: a node has or wants the turn to repack */
 };
 /* Gives it to a member; 0: to all others. At most REPLICATION_TELL_MAX long. */
 typedef void tell_function(void *arg, uint64_t member, struct slice bytes);

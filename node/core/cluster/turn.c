@@ -1,8 +1,8 @@
 #include "node/core/cluster/turn.h"
 
 #include "base/json.h"
-#include "node/core/cluster/problems.h"
 #include "node/core/cluster/setting.h"
+#include "replication/condition.h"
 
 json_t *turn_read(struct store_view *v)
 {
@@ -13,15 +13,15 @@ json_t *turn_read(struct store_view *v)
     return NULL;
 }
 
-void turn_problems(const struct services *s, struct member_problems *out)
+void turn_problems(const struct services *s, struct conditions *out)
 {
     struct store_view *v;
     if (store_view_open(s->store, &v))
         return;
     json_t *turn = turn_read(v);
     if (turn && replication_clock_ms(s->replication) > json_get_int(turn, "deadline_ms"))
-        member_problems_add(out, PROBLEM_MAINTENANCE_OVERDUE, "%s has not returned from its maintenance",
-                            json_get_text(turn, "name"));
+        condition_add(out, CONDITION_MAINTENANCE_OVERDUE, "%s has not returned from its maintenance",
+                      json_get_text(turn, "name"));
     json_decref(turn);
     store_view_close(&v);
 }

@@ -15,6 +15,6 @@
 /* A new reference; NULL if the turn is free, or its holder is no longer a member. */
 json_t *turn_read(struct store_view *v);
 /* Adds the problem of a turn that is overdue. */
-void turn_problems(const struct services *s, struct member_problems *out);
+void turn_problems(const struct services *s, struct conditions *out);
 
 #endif

@@ -75,7 +75,8 @@ int zone_barrier_wait(struct services *s, struct waiter *w, struct err_detail *e
 
 void status_wait(struct services *s, struct waiter *w, unsigned timeout_ms, struct replication_status *status_r)
 {
-    *status_r = (struct replication_status){.task.run = waiter_back, .home = &w->home, .timeout_ms = timeout_ms};
+    *status_r = (struct replication_status){
+        .task.run = waiter_back, .home = &w->home, .timeout_ms = timeout_ms, .conditions = status_r->conditions};
     w->away++;
     replication_status(s->replication, status_r);
     waiter_wait(w);

@@ -19,7 +19,7 @@ int write_setting(struct services *s, struct waiter *w, const char *name, struct
 int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e);
 /* Blocks until what this node has applied is in as many zones as acknowledge.zones requires, or returns ERR_UNAVAILABLE. */
 int zone_barrier_wait(struct services *s, struct waiter *w, struct err_detail *e);
-/* Blocks until the members have reported their status, or for timeout_ms. */
+/* Blocks until the members have reported their status, or for timeout_ms. The caller sets status_r->conditions. */
 void status_wait(struct services *s, struct waiter *w, unsigned timeout_ms, struct replication_status *status_r);
 
 struct write_body {

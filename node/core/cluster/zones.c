@@ -3,6 +3,7 @@
 #include "base/utc.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/settings/settings.h"
+#include "replication/condition.h"
 #include "replication/health.h"
 #include "replication/zone_set.h"
 #include "store/safe_defaults.h"
@@ -33,7 +34,7 @@ json_t *zones_json(struct replication *r)
 
 /* ---- problems ---- */
 
-static void exposure_tell(struct replication *r, const struct lag *lag, problem_each *each, void *arg)
+static void exposure_tell(struct replication *r, const struct lag *lag, struct conditions *out)
 {
     char since[UTC_TEXT_SIZE];
     char text[400];
@@ -43,10 +44,10 @@ static void exposure_tell(struct replication *r, const struct lag *lag, problem_
                    "this mail. Bring the other zone's nodes or the link to them back",
                    lag->at_least ? "at least " : "", (unsigned long long)lag->messages, lag->messages == 1 ? "" : "s",
                    (double)lag->bytes / (1 << 20), lag->messages == 1 ? "is" : "are", since);
-    each(arg, "cluster", PROBLEM_ONE_ZONE, slice_str(text));
+    condition_add_for(out, CONDITION_MAIL_IN_ONE_ZONE, "cluster", "%s", text);
 }
 
-void zones_problems_find(struct replication *r, problem_each *each, void *arg)
+void zones_problems_find(struct replication *r, struct conditions *out)
 {
     struct replication_health h;
     replication_health(r, &h);
@@ -64,9 +65,10 @@ void zones_problems_find(struct replication *r, problem_each *each, void *arg)
                        "risk with mailctl settings set acknowledge.zones 1",
                        remedy);
     if (h.zone_degraded || h.zone_away)
-        each(arg, "cluster", h.zone_degraded ? PROBLEM_DEGRADED : PROBLEM_ZONE_AWAY, slice_str(text));
+        condition_add_for(out, h.zone_degraded ? CONDITION_ACKNOWLEDGEMENT_DEGRADED : CONDITION_SECOND_ZONE_AWAY,
+                          "cluster", "%s", text);
     if (exposure(&h).ms >= ONE_ZONE_NOTICE_MS)
-        exposure_tell(r, &h.one_zone, each, arg);
+        exposure_tell(r, &h.one_zone, out);
 }
 
 /* ---- settings ---- */

@@ -7,7 +7,7 @@
 #include <jansson.h>
 
 json_t *zones_json(struct replication *r); /* `zones` in the result of status */
-void zones_problems_find(struct replication *r, problem_each *each, void *arg);
+void zones_problems_find(struct replication *r, struct conditions *out);
 
 /* What the default of acknowledge.zones costs with voters in two zones; the end of a sentence, without its full stop. */
 #define ZONES_COST                                                                                                     \

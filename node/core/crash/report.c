@@ -101,12 +101,12 @@ json_t *crash_report(struct store *store)
     return rows;
 }
 
-const char *crash_report_problem(const json_t *row)
+enum condition_code crash_report_condition(const json_t *row)
 {
     const json_t *blocks = json_object_get(row, "blocks");
     const char *widest = json_string_value(json_array_get(blocks, json_array_size(blocks) - 1));
     if (!widest)
-        return NULL;
+        return CONDITION_NODE_CRASHED;
     bool is_message = strcmp(widest, scope_names[CRASH_HASH]) == 0 || strcmp(widest, scope_names[CRASH_STRUCTURE]) == 0;
-    return is_message ? PROBLEM_MESSAGE_BLOCKED : PROBLEM_REQUEST_BLOCKED;
+    return is_message ? CONDITION_MESSAGE_BLOCKED : CONDITION_REQUEST_BLOCKED;
 }

@@ -8,7 +8,7 @@
 enum { TEXT_BYTES_MAX = 4096 }; /* of all texts of a filter */
 _Static_assert((int)EMAIL_FILTER_KEYS_MAX <= (int)KEYWORDS_MAX, "each fact has a keyword slot");
 
-enum condition {
+enum filter_condition {
     IN_MAILBOX,
     IN_OTHER_MAILBOX,
     BEFORE,
@@ -62,7 +62,7 @@ static const enum mime_field fields[] = {
 
 struct email_fact {
     struct email_fact *next;
-    enum condition condition;
+    enum filter_condition condition;
     unsigned slot;
     int64_t number;
     struct slice text;
@@ -221,7 +221,8 @@ static void mailbox_add(struct jmap_call *c, struct email_fact *fact, const json
         number_map_add(&fact->mailboxes, mailbox, 0);
 }
 
-static void fact_add(struct email_filter *f, struct search_key *parent, enum condition condition, const json_t *value)
+static void fact_add(struct email_filter *f, struct search_key *parent, enum filter_condition condition,
+                     const json_t *value)
 {
     if (!key_count(f) || !jmap_reserve(f->call, json_array_size(value) * NUMBER_MAP_KEY_BYTES))
         return;
@@ -245,8 +246,8 @@ static void fact_add(struct email_filter *f, struct search_key *parent, enum con
     }
 }
 
-static void term_add(struct email_filter *f, struct search_key *parent, enum condition condition, struct slice name,
-                     struct slice term, enum text_rule rule)
+static void term_add(struct email_filter *f, struct search_key *parent, enum filter_condition condition,
+                     struct slice name, struct slice term, enum text_rule rule)
 {
     static const enum search_kind kinds[] = {
         [IN_TEXT] = SEARCH_TEXT, [IN_BODY] = SEARCH_BODY, [IN_HEADER] = SEARCH_HEADER, [IN_FILE_NAME] = SEARCH_TEXT};
@@ -267,7 +268,8 @@ static void term_add(struct email_filter *f, struct search_key *parent, enum con
         f->facts->text = k->text;
 }
 
-static void text_add(struct email_filter *f, struct search_key *parent, enum condition condition, const json_t *value)
+static void text_add(struct email_filter *f, struct search_key *parent, enum filter_condition condition,
+                     const json_t *value)
 {
     struct slice name = json_slice(json_array_get(value, 0));
     struct slice text = json_slice(condition == IN_HEADER ? json_array_get(value, 1) : value);
@@ -287,7 +289,7 @@ static void text_add(struct email_filter *f, struct search_key *parent, enum con
 }
 
 /* False: the range cannot answer the condition. */
-static bool range_narrow(struct email_filter *f, enum condition condition, const json_t *value)
+static bool range_narrow(struct email_filter *f, enum filter_condition condition, const json_t *value)
 {
     if (condition == IN_MAILBOX && f->mailbox == 0)
         return (f->mailbox = jmap_mailbox_parse(f->call, json_string_value(value))) != 0;
@@ -302,7 +304,7 @@ static void conditions_add(struct email_filter *f, struct search_key *all, json_
 {
     for (void *at = json_object_iter(json); at; at = json_object_iter_next(json, at)) {
         const struct jmap_field *field = jmap_field_find(jmap_email_conditions, json_object_iter_key(at));
-        enum condition condition = (enum condition)(field - jmap_email_conditions);
+        enum filter_condition condition = (enum filter_condition)(field - jmap_email_conditions);
         if (condition >= IN_TEXT)
             text_add(f, all, condition, json_object_iter_value(at));
         else if (all != f->search.root || !range_narrow(f, condition, json_object_iter_value(at)))

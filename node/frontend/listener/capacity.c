@@ -1,8 +1,8 @@
 #include "node/frontend/listener/capacity.h"
 
 #include "base/clock.h"
-#include "node/core/cluster/problems.h"
 #include "node/frontend/listener/internal.h"
+#include "replication/condition.h"
 
 #include <errno.h>
 #include <sys/eventfd.h>
@@ -51,7 +51,7 @@ void listeners_limits_set(struct listeners *l, const struct session_limits *limi
     atomic_store(&l->limits, limits);
 }
 
-void listeners_problems(struct listeners *l, struct member_problems *out)
+void listeners_problems(struct listeners *l, struct conditions *out)
 {
     const int64_t now_ms = clock_steady_ms();
     const unsigned max = l->options.connections_max;
@@ -62,7 +62,7 @@ void listeners_problems(struct listeners *l, struct member_problems *out)
     if (files_are_scarce())
         l->scarce_until_ms = now_ms + REPORTED_MS;
     if (now_ms < l->full_until_ms)
-        member_problems_add(out, PROBLEM_CONNECTION_LIMIT, "it refuses clients at its limit of %u connections", max);
+        condition_add(out, CONDITION_CONNECTION_LIMIT, "it refuses clients at its limit of %u connections", max);
     if (now_ms < l->scarce_until_ms)
-        member_problems_add(out, PROBLEM_FILE_LIMIT, "it is running out of file descriptors: raise LimitNOFILE");
+        condition_add(out, CONDITION_FILE_LIMIT, "it is running out of file descriptors: raise LimitNOFILE");
 }

@@ -5,11 +5,11 @@
 #include <stdbool.h>
 
 struct listeners;
-struct member_problems;
+struct conditions;
 struct session_limits;
 
 /* Call it several times a second. */
-void listeners_problems(struct listeners *l, struct member_problems *out);
+void listeners_problems(struct listeners *l, struct conditions *out);
 /* Whether that has found the node at a limit. */
 bool listeners_are_full(const struct listeners *l);
 /* The keys of maild.conf, such as "[limits] connections", that have cost a client its connection since the start. */

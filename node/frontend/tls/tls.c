@@ -1,6 +1,5 @@
 #include "node/frontend/tls/tls.h"
 
-#include "node/core/cluster/problems.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/pem.h"
@@ -9,6 +8,7 @@
 #include "node/frontend/tls/tls_mark.h"
 #include "node/frontend/tls/tls_names.h"
 #include "node/frontend/tls/tls_ticket.h"
+#include "replication/condition.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -447,7 +447,7 @@ static void worst_find(void *arg, const struct tls_shown *s)
     w->any = true;
 }
 
-const char *tls_problem(struct tls *t, int64_t now_s, char *out, size_t n)
+enum condition_code tls_problem(struct tls *t, int64_t now_s, char *out, size_t n)
 {
     struct worst w = {.now_s = now_s};
     char day[16], more[48] = "";
@@ -455,7 +455,7 @@ const char *tls_problem(struct tls *t, int64_t now_s, char *out, size_t n)
     out[0] = 0;
     tls_each(t, worst_find, &w);
     if (!w.any)
-        return NULL;
+        return CONDITION_OK;
     time_t at = (time_t)(w.one.from_s > now_s ? w.one.from_s : w.one.ends_s);
     strftime(day, sizeof day, "%Y-%m-%d", gmtime_r(&at, &tm));
     if (w.more)
@@ -468,5 +468,5 @@ const char *tls_problem(struct tls *t, int64_t now_s, char *out, size_t n)
                  : w.one.ends_s <= now_s ? "expired on"
                                          : "expires on",
                  day, more);
-    return w.one.generated ? PROBLEM_CERTIFICATE_SELF_SIGNED : PROBLEM_CERTIFICATE_VALIDITY;
+    return w.one.generated ? CONDITION_CERTIFICATE_SELF_SIGNED : CONDITION_CERTIFICATE_VALIDITY;
 }

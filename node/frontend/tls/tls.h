@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/core/config/listener_config.h"
+#include "replication/condition.h"
 
 #include <openssl/ssl.h>
 
@@ -70,7 +71,7 @@ void tls_each(struct tls *t, void (*each)(void *arg, const struct tls_shown *s),
 /* Appends what a client gets that asks for that name: DER, one after the other, its own first. False: that is a makeshift, generated
  * or for other names, and gives way to the next best. */
 bool tls_chain_write(struct tls *t, const char *name, struct buf *out);
-/* What is wrong with them, in words: "the TLS certificate for …"; "": nothing. Returns the problem's code, or NULL. */
-const char *tls_problem(struct tls *t, int64_t now_s, char *out, size_t n);
+/* What is wrong with them, in words: "the TLS certificate for …"; "": nothing. Returns the condition, or CONDITION_OK. */
+enum condition_code tls_problem(struct tls *t, int64_t now_s, char *out, size_t n);
 
 #endif

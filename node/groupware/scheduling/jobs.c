@@ -3,8 +3,8 @@
 #include "base/clock.h"
 #include "base/crash.h"
 #include "base/log.h"
-#include "node/core/cluster/problems.h"
 #include "node/groupware/scheduling/internal.h"
+#include "replication/condition.h"
 #include "store/hidden.h"
 #include "store/schedule.h"
 
@@ -261,8 +261,8 @@ int scheduling_sweep_run(struct background_job *job)
     if (failed)
         err_set(&job->work_error, 0, "calendar invitations or replies that wait for another attempt: %u", failed);
     if (late)
-        member_problems_add(&job->problems, PROBLEM_SCHEDULING_DELAYED,
-                            "calendar invitations or replies that are delayed: %u", late);
+        condition_add(&job->conditions, CONDITION_SCHEDULING_DELAYED,
+                      "calendar invitations or replies that are delayed: %u", late);
     return 0;
 }
 

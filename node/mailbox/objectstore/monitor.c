@@ -2,9 +2,9 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "node/core/cluster/problems.h"
 #include "node/mailbox/objectstore/storage.h"
 #include "node/mailbox/objectstore/tiering.h"
+#include "replication/condition.h"
 #include "replication/keys.h"
 
 enum {
@@ -306,25 +306,25 @@ const struct background_calls storage_reseal_job = {.run = reseal_run};
 
 /* ---- problems ---- */
 
-void storage_monitor_problems(struct storage_monitor *m, bool is_leader, struct member_problems *problems)
+void storage_monitor_problems(struct storage_monitor *m, bool is_leader, struct conditions *problems)
 {
     struct figures f;
     if (!m->services->storage)
         return;
     figures_read(m->services, &f);
     if (f.of[FAILING])
-        member_problems_add(problems, PROBLEM_STORAGE_FAILING, "object storage is failing: %s", f.error);
+        condition_add(problems, CONDITION_STORAGE_FAILING, "object storage is failing: %s", f.error);
     if (!is_leader)
         return;
     if (f.of[DAMAGED])
-        member_problems_add(problems, PROBLEM_STORAGE_DAMAGED, "packs in the bucket are missing or corrupt: %llu",
-                            (unsigned long long)f.of[DAMAGED]);
+        condition_add(problems, CONDITION_STORAGE_PACKS_DAMAGED, "packs in the bucket are missing or corrupt: %llu",
+                      (unsigned long long)f.of[DAMAGED]);
     if (f.of[SHARED])
-        member_problems_add(problems, PROBLEM_STORAGE_SHARED, "%s",
-                            f.claim_canceled
-                                ? "packs are not deleted: another cluster wrote to the bucket, which canceled the claim"
-                                : "packs are not deleted, because a restored or cloned cluster may use them");
+        condition_add(problems, CONDITION_STORAGE_PACKS_SHARED, "%s",
+                      f.claim_canceled
+                          ? "packs are not deleted: another cluster wrote to the bucket, which canceled the claim"
+                          : "packs are not deleted, because a restored or cloned cluster may use them");
     if (f.of[RECALL_BLOCKED])
-        member_problems_add(problems, PROBLEM_STORAGE_RECALL_BLOCKED,
-                            "cold mail cannot be brought back, because a node lacks the disk space");
+        condition_add(problems, CONDITION_STORAGE_RECALL_BLOCKED,
+                      "cold mail cannot be brought back, because a node lacks the disk space");
 }

@@ -11,7 +11,7 @@ struct storage_monitor;
 /* Registers the metrics. s->storage and s->tiering may be set later. */
 struct storage_monitor *storage_monitor_new(struct services *s, struct metrics *metrics);
 void storage_monitor_free(struct storage_monitor **m); /* after the loop has ended; NULL is fine */
-void storage_monitor_problems(struct storage_monitor *m, bool is_leader, struct member_problems *problems);
+void storage_monitor_problems(struct storage_monitor *m, bool is_leader, struct conditions *problems);
 /* Seals the secret key and the storage keys again after `mailctl cluster renew`. It blocks. */
 extern const struct background_calls storage_reseal_job;
 

@@ -1,15 +1,12 @@
 #include "node/operations/balancers/report.h"
 
 #include "base/clock.h"
-#include "node/core/cluster/questions.h"
-#include "node/core/cluster/tell.h"
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/readiness/listener_match.h"
 #include "node/transport/domain/topology.h"
 
 #include <stdio.h>
 
-enum { REPORT_MS = 1000, REPORT_VALID_MS = 3000 };
 enum { FRESH_MIN_MS = 5000, FREQUENT_MS = 1000 };
 
 /* ---- this node's report ---- */
@@ -83,52 +80,21 @@ json_t *way_report_new(const struct config *c, const struct ways_node *node, str
 
 /* ---- the exchange ---- */
 
-static void member_clear(struct member_report *m)
-{
-    json_decref(m->json);
-    *m = (struct member_report){0};
-}
-
 void way_reports_own_set(struct way_reports *r, uint64_t id, json_t *own)
 {
-    const int64_t now = clock_steady_ms();
-    struct buf message = {0};
-    buf_put_u8(&message, TELL_WAYS);
-    json_append(&message, own, JSON_COMPACT);
-    const uint64_t checksum = checksum64(buf_slice(&message));
-    if (checksum != r->members[0].checksum || now >= r->due_ms) {
-        r->due_ms = clock_beat_ms(now, REPORT_MS);
-        replication_tell(r->services->replication, 0, buf_slice(&message));
+    struct buf text = {0};
+    json_append(&text, own, JSON_COMPACT);
+    replication_part_set(r->services->replication, PART_WAYS, buf_slice(&text));
+    buf_close(&text);
+    json_decref(r->members[0].json);
+    r->members[0] = (struct way_report){.part.member = id, .json = own};
+    for (unsigned slot = 0; slot < REPLICATION_MEMBERS_MAX - 1; slot++) {
+        struct way_report *m = &r->members[slot + 1];
+        if (!replication_part_update(r->services->replication, slot, PART_WAYS, &m->part))
+            continue;
+        json_decref(m->json);
+        m->json = m->part.bytes ? json_loadb((const char *)m->part.bytes->p, m->part.bytes->n, 0, NULL) : NULL;
     }
-    member_clear(&r->members[0]);
-    r->members[0] = (struct member_report){id, own, checksum, INT64_MAX};
-    buf_close(&message);
-}
-
-static struct member_report *member_find(struct way_reports *r, uint64_t id)
-{
-    for (struct member_report *m = r->members + 1; m < r->members + REPLICATION_MEMBERS_MAX; m++)
-        if (m->id == id)
-            return m;
-    return NULL;
-}
-
-static void arrived(void *reports, const struct told *t)
-{
-    struct member_report *m = member_find(reports, t->member);
-    const uint64_t checksum = checksum64(t->bytes);
-    m = m ? m : member_find(reports, 0);
-    if (m && m->checksum != checksum) {
-        member_clear(m);
-        *m = (struct member_report){t->member, json_loadb((const char *)t->bytes.p, t->bytes.n, 0, NULL), checksum, 0};
-    }
-    if (m)
-        m->until_ms = clock_steady_ms() + REPORT_VALID_MS;
-}
-
-void way_reports_told(struct way_reports *r, uint64_t member, struct slice bytes)
-{
-    told_post(r->home, (struct told){.run = arrived, .arg = r, .member = member, .bytes = bytes});
 }
 
 struct census {
@@ -139,19 +105,18 @@ struct census {
 static bool member_count(void *arg, const struct store_member *m)
 {
     struct census *c = arg;
-    c->is_complete = m->instance == 0 || m->id == c->reports->members[0].id || member_find(c->reports, m->id);
+    c->is_complete = m->instance == 0;
+    for (unsigned i = 0; i < REPLICATION_MEMBERS_MAX; i++)
+        c->is_complete |= c->reports->members[i].part.member == m->id;
     return c->is_complete;
 }
 
 json_t *way_reports_all(struct way_reports *r, struct store_view *v, bool *is_complete_r)
 {
-    struct store_member record;
     struct census census = {r, true};
     json_t *all = json_array();
-    for (struct member_report *m = r->members; m < r->members + REPLICATION_MEMBERS_MAX; m++) {
-        const bool is_silent = clock_steady_ms() >= m->until_ms;
-        if (m->id && is_silent && store_member_get(v, m->id, &record) != 0)
-            member_clear(m);
+    for (struct way_report *m = r->members; m < r->members + REPLICATION_MEMBERS_MAX; m++) {
+        const bool is_silent = m > r->members && !report_part_is_fresh(&m->part);
         if (json_get_string(m->json, "name")) {
             json_object_set_new(m->json, "silent", json_boolean(is_silent));
             json_array_append(all, m->json);
@@ -164,14 +129,16 @@ json_t *way_reports_all(struct way_reports *r, struct store_view *v, bool *is_co
 
 uint64_t way_reports_member(const struct way_reports *r, const char *name)
 {
-    for (const struct member_report *m = r->members; m < r->members + REPLICATION_MEMBERS_MAX; m++)
-        if (m->id && strcmp(json_get_text(m->json, "name"), name) == 0)
-            return m->id;
+    for (const struct way_report *m = r->members; m < r->members + REPLICATION_MEMBERS_MAX; m++)
+        if (m->json && strcmp(json_get_text(m->json, "name"), name) == 0)
+            return m->part.member;
     return 0;
 }
 
 void way_reports_close(struct way_reports *r)
 {
-    for (unsigned i = 0; i < REPLICATION_MEMBERS_MAX; i++)
-        member_clear(&r->members[i]);
+    for (unsigned i = 0; i < REPLICATION_MEMBERS_MAX; i++) {
+        json_decref(r->members[i].json);
+        bytes_unref(&r->members[i].part.bytes);
+    }
 }

@@ -1,5 +1,4 @@
-/* What a member tells the others every second about the load balancers, as JSON. Unknown members are ignored.
- * Main thread, unless noted.
+/* What a member reports about the load balancers (PART_WAYS), as JSON. Unknown members are ignored. Main thread.
  *
  *   {name, listening,
  *    proxied,   a listener expects the PROXY protocol (since 0.9.0)
@@ -18,28 +17,23 @@
 
 #include "base/json.h"
 #include "node/operations/balancers/ways.h"
+#include "replication/report.h"
 
 struct way_reports {
     struct services *services;
-    struct task_queue *home;
-    struct member_report {
-        uint64_t id; /* 0: unused */
+    struct way_report {
+        struct report_part part;
         json_t *json;
-        uint64_t checksum;
-        int64_t until_ms;
     } members[REPLICATION_MEMBERS_MAX]; /* the first is this node */
-    int64_t due_ms;
 };
 
 /* A new report with "name", "listening", "proxied", "probes", "ports" and "checkers". */
 json_t *way_report_new(const struct config *c, const struct ways_node *node, struct proxy_watch *watch);
 
 void way_reports_close(struct way_reports *r);
-/* Takes this node's report, and sends it if it has changed or is due. */
+/* Takes this node's report, and reads the newest of the others. */
 void way_reports_own_set(struct way_reports *r, uint64_t id, json_t *own);
-/* Any thread. */
-void way_reports_told(struct way_reports *r, uint64_t member, struct slice bytes);
-/* A new array, with this node's first. It forgets former members. *is_complete_r: no member that has joined lacks a report. */
+/* A new array, with this node's first. *is_complete_r: no member that has joined lacks a report. */
 json_t *way_reports_all(struct way_reports *r, struct store_view *v, bool *is_complete_r);
 /* The ID of the member with this name, or 0. */
 uint64_t way_reports_member(const struct way_reports *r, const char *name);

@@ -46,10 +46,10 @@ static void publish(json_t *known, bool has_shared_address, bool trusts_subnets)
 }
 
 /* A node that has just started does not know all of its sources yet. */
-static void report_read(json_t *known, const struct member_report *m)
+static void report_read(json_t *known, const struct way_report *m)
 {
     char id[24];
-    (void)snprintf(id, sizeof id, "%" PRIu64, m->id);
+    (void)snprintf(id, sizeof id, "%" PRIu64, m->part.member);
     json_t *sources = json_copy(json_at(m->json, "balancer", "sources"));
     if (!sources) {
         json_object_del(known, id);
@@ -73,7 +73,7 @@ void balancer_sources_update(json_t **known, const struct config *c, const struc
             store_member_get(v, id, &member) == 0)
             json_object_set(next, json_object_iter_key(i), json_object_iter_value(i));
     }
-    for (const struct member_report *m = reports->members; m < reports->members + REPLICATION_MEMBERS_MAX; m++)
+    for (const struct way_report *m = reports->members; m < reports->members + REPLICATION_MEMBERS_MAX; m++)
         if (m->json) {
             report_read(next, m);
             behind_others += json_get_bool(m->json, "proxied") && !json_object_get(m->json, "balancer");

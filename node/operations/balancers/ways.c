@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "io/loop.h"
 #include "io/resolver.h"
-#include "node/core/cluster/problems.h"
 #include "node/core/runtime/proxy_trust.h"
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/balancers/decisions.h"
@@ -16,6 +15,7 @@
 #include "node/operations/balancers/sources.h"
 #include "node/operations/balancers/view.h"
 #include "node/transport/domain/topology.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -353,7 +353,7 @@ static void update(struct ways *w, const struct replication_now *now)
 }
 
 void ways_tick(struct ways *w, const struct replication_now *now, const struct ways_node *node,
-               struct member_problems *problems)
+               struct conditions *problems)
 {
     const int64_t ms = clock_steady_ms();
     if (!w->ticked_ms || ms - w->ticked_ms > SETTLE_MS) /* it has missed health checks, as in a pause */
@@ -372,17 +372,11 @@ void ways_tick(struct ways *w, const struct replication_now *now, const struct w
         (void)local_balancer_crash_order(w->config, false);
     }
     if (w->alone_ms && ms - w->alone_ms >= PROBLEM_MS)
-        member_problems_add(
-            problems, PROBLEM_SHARED_ADDRESS,
-            "no other load balancer could serve clients if this one failed. See: mailctl balancer status");
+        condition_add(problems, CONDITION_SHARED_ADDRESS,
+                      "no other load balancer could serve clients if this one failed. See: mailctl balancer status");
 }
 
 /* ---- for other modules ---- */
-
-void ways_told(struct ways *w, uint64_t member, struct slice bytes)
-{
-    way_reports_told(&w->reports, member, bytes);
-}
 
 const json_t *ways_view(const struct ways *w)
 {
@@ -480,7 +474,7 @@ struct ways *ways_new(struct services *s, const struct config *c, struct loop *l
                        .config = c,
                        .watch = watch,
                        .knocks = knocks_new(&loop->uv),
-                       .reports = {.services = s, .home = &loop->queue},
+                       .reports = {.services = s},
                        .view = json_array(),
                        .sources = balancer_sources_load(c),
                        .failed = json_object(),

@@ -30,9 +30,7 @@ void ways_free(struct ways **w); /* after it has ended */
 
 /* A few times a second, on a member. */
 void ways_tick(struct ways *w, const struct replication_now *now, const struct ways_node *node,
-               struct member_problems *problems);
-/* TELL_WAYS without its first byte. Any thread. */
-void ways_told(struct ways *w, uint64_t member, struct slice bytes);
+               struct conditions *problems);
 
 /* The load balancers, as view.h describes them. Borrowed until the next tick. */
 const json_t *ways_view(const struct ways *w);

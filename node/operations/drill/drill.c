@@ -3,13 +3,13 @@
 #include "base/arena_take.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "node/core/cluster/problems.h"
 #include "node/core/cluster/writes.h"
 #include "node/core/settings/settings.h"
 #include "node/identity/auth/admission.h"
 #include "node/operations/drill/schedule.h"
 #include "node/operations/drill/steps.h"
 #include "protocol/admin/tzif.h"
+#include "replication/condition.h"
 
 #include <unistd.h>
 
@@ -168,7 +168,8 @@ static void leader_work(struct drill *d)
     if (store_view_open(d->services->store, &v))
         return;
     if (store_setting_get(v, SLICE_LITERAL(DRILL_PROBLEM_SETTING), &problem) == 0)
-        member_problems_add(&d->job->problems, PROBLEM_FAILOVER_DRILL, "%.*s", (int)problem.n, (const char *)problem.p);
+        condition_add(&d->job->conditions, CONDITION_FAILOVER_DRILL_FAILED, "%.*s", (int)problem.n,
+                      (const char *)problem.p);
     if (d->now.clock_known && (!d->planned_ms || clock_steady_ms() - d->planned_ms >= PLAN_EVERY_MS)) {
         d->planned_ms = clock_steady_ms();
         due = schedule_due(d, v, &(int64_t){0});
@@ -220,6 +221,7 @@ static void drill_close(struct background_job *job)
 {
     struct drill *d = job->state;
     waiter_close(&d->waiter);
+    conditions_close(&d->conditions);
     drill_machine_close(&d->machine);
     mem_free(d);
 }

@@ -7,6 +7,7 @@
 #include "node/identity/auth/admission.h"
 #include "node/operations/balancers/view.h"
 #include "node/operations/monitor/probe_passes.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 
@@ -34,22 +35,6 @@ bool drill_balancers_share_address(const json_t *a, const json_t *b)
 
 /* ---- safety ---- */
 
-/* Problems that mean lost redundancy, or that would spoil the measurement. */
-static void problem_judge(void *arg, const char *node, const char *code, struct slice what)
-{
-    static const char *const codes[] = {"no-leader",         "bodies-lost",           "voter-missing",
-                                        "cluster-disk-full", PROBLEM_ONE_ZONE,        PROBLEM_ZONE_AWAY,
-                                        PROBLEM_DEGRADED,    PROBLEM_INTEGRITY_CHECK, PROBLEM_SELF_TEST,
-                                        PROBLEM_WORKER_HUNG, PROBLEM_SHARED_ADDRESS,  PROBLEM_REPLICAS_DIFFER,
-                                        PROBLEM_TORN_LOG,    PROBLEM_SINGLE_COPY,     PROBLEM_PROBE_FAILING,
-                                        PROBLEM_CLOCK_JUMP,  PROBLEM_PEER_PORT,       PROBLEM_BODY_PORT,
-                                        PROBLEM_BODY_LINK,   PROBLEM_DISK_STALLED,    PROBLEM_SLOW_LINK};
-    struct err_detail *e = arg;
-    for (size_t i = 0; i < sizeof codes / sizeof codes[0] && !e->text[0]; i++)
-        if (strcmp(code, codes[i]) == 0)
-            err_set(e, 0, "%s: %.*s", node, (int)what.n, (const char *)what.p);
-}
-
 static int members_check(const struct drill_scene *s, struct err_detail *e)
 {
     MEMBERS_EACH(m, s)
@@ -59,9 +44,11 @@ static int members_check(const struct drill_scene *s, struct err_detail *e)
         if (member_is_replica(m) && strcmp(problems_member_state(m), "ok") != 0)
             return err_set(e, ERR_CONFLICT, "%s is not in service (%s)", m->name, problems_member_state(m));
     }
-    e->text[0] = 0;
-    problems_find(s->status, s->services, problem_judge, e);
-    return e->text[0] ? ERR_CONFLICT : 0;
+    problems_find(s->status, s->services);
+    CONDITIONS_EACH(c, s->status->conditions)
+        if (condition_kinds[c->code].takes & TAKES_REDUNDANCY)
+            return err_set(e, ERR_CONFLICT, "%s: %s", c->subject, c->detail);
+    return 0;
 }
 
 /* Each node is judged as the last of the step's nodes to stop. */
@@ -71,8 +58,10 @@ static int risks_check(const struct drill_scene *s, const json_t *step, struct e
     int rc = 0;
     *rest = *s->status;
     for (struct member_status *m = rest->members; m < rest->members + rest->n; m++)
-        if (drill_step_has(step, m->name))
+        if (drill_step_has(step, m->name)) {
             (void)snprintf(m->state, sizeof m->state, "in that zone");
+            condition_set_add(&m->has, CONDITION_DRAINING);
+        }
     for (struct member_status *m = rest->members; rc == 0 && m < rest->members + rest->n; m++) {
         if (!drill_step_has(step, m->name))
             continue;

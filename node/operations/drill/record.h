@@ -17,7 +17,7 @@
 #include "node/core/cluster/setting.h"
 #include "store/store.h"
 
-#define DRILL_PROBLEM_SETTING "member.drill_problem" /* the text of PROBLEM_FAILOVER_DRILL */
+#define DRILL_PROBLEM_SETTING "member.drill_problem" /* the text of CONDITION_FAILOVER_DRILL_FAILED */
 #define DRILL_SCHEDULE_SETTING "member.drill_schedule"
 
 enum {

@@ -100,6 +100,7 @@ static void omission_add(json_t *run, json_t *text)
 
 bool drill_scene_open(struct drill *d, struct drill_scene *scene_r)
 {
+    d->status.conditions = &d->conditions;
     status_wait(d->services, &d->waiter, STATUS_WAIT_MS, &d->status);
     *scene_r = (struct drill_scene){d->services, d->config, .status = &d->status,
                                     .balancers = drill_machine_balancers(&d->machine)};

@@ -23,6 +23,7 @@ struct drill {
     struct waiter waiter;
     struct replication_now now; /* of this round */
     struct replication_status status;
+    struct conditions conditions; /* of `status` */
     struct member_request transfer;
     SSL_CTX *trust;            /* from this node's first step as witness until the end of the run */
     json_int_t followed;       /* the number of the run that was last seen running */

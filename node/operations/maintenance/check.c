@@ -4,10 +4,10 @@
 #include "base/log.h"
 #include "base/log_output.h"
 #include "base/mem.h"
-#include "node/core/cluster/problems.h"
 #include "node/operations/maintenance/suspect.h"
 #include "node/transfer/offline/folder.h"
 #include "node/core/runtime/memory.h"
+#include "replication/condition.h"
 #include "store/large.h"
 
 #include <stdio.h>
@@ -150,13 +150,13 @@ bool checker_is_owed(const struct checker *c)
     return c && atomic_load(&c->owed);
 }
 
-void checker_problem(const struct checker *c, bool in_reserve, struct member_problems *out)
+void checker_problem(const struct checker *c, bool in_reserve, struct conditions *out)
 {
     if (checker_is_owed(c))
-        member_problems_add(out, PROBLEM_INTEGRITY_CHECK, "it is checking its %s after a crash (%u%% done): %s",
-                            atomic_load(&c->at_index) ? "body index" : "metadata store", atomic_load(&c->percent),
-                            in_reserve ? "it stays out of service until the check ends or the cluster needs it"
-                                       : "it is in service meanwhile, because the cluster needed it");
+        condition_add(out, CONDITION_INTEGRITY_CHECK, "it is checking its %s after a crash (%u%% done): %s",
+                      atomic_load(&c->at_index) ? "body index" : "metadata store", atomic_load(&c->percent),
+                      in_reserve ? "it stays out of service until the check ends or the cluster needs it"
+                                 : "it is in service meanwhile, because the cluster needed it");
 }
 
 struct checker *checker_new(void (*damaged)(void *arg, int status, const char *why), void *arg)

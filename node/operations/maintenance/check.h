@@ -15,7 +15,7 @@
 
 #include "node/core/background/job.h"
 #include "node/core/config/config.h"
-#include "replication/problems.h"
+#include "replication/condition_list.h"
 #include "store/bodies.h"
 #include "store/store.h"
 
@@ -31,7 +31,7 @@ extern const struct background_calls checker_job; /* with an interval of 0, it p
 /* The check that a crash made necessary has not passed yet. c may be NULL. */
 bool checker_is_owed(const struct checker *c);
 /* Reports that check and its progress. */
-void checker_problem(const struct checker *c, bool in_reserve, struct member_problems *out);
+void checker_problem(const struct checker *c, bool in_reserve, struct conditions *out);
 
 /* `maild check`: says on standard output what it found. Returns the exit code: */
 enum { CHECK_WHOLE = 0, CHECK_FAILED = 1, CHECK_STATE_DAMAGED = 3, CHECK_INDEX_DAMAGED = 4, CHECK_BODIES_DAMAGED = 5 };

@@ -3,8 +3,8 @@
 
 #include "base/log.h"
 #include "io/resolver.h"
-#include "node/core/cluster/problems.h"
 #include "replication/addresses.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 
@@ -122,14 +122,14 @@ static void overrides_check(struct store_view *v, struct slice overrides)
 }
 
 /* The text names the member and not its host, because the status page shows no addresses. */
-static void problem_add(const struct finding *f, struct member_problems *out)
+static void problem_add(const struct finding *f, struct conditions *out)
 {
     if (f->severity != RESOLVED)
-        member_problems_add(out, PROBLEM_PEER_NAME,
-                            "it %s the host name of %s (%s), and %s: check the DNS record and the name servers in "
-                            "/etc/resolv.conf",
-                            f->severity == SLOW ? "is slow to resolve" : "cannot resolve", f->member, f->why,
-                            f->severity == UNKNOWN ? "knows no address for it" : "uses its last known address");
+        condition_add(out, CONDITION_PEER_NAME_LOOKUP,
+                      "it %s the host name of %s (%s), and %s: check the DNS record and the name servers in "
+                      "/etc/resolv.conf",
+                      f->severity == SLOW ? "is slow to resolve" : "cannot resolve", f->member, f->why,
+                      f->severity == UNKNOWN ? "knows no address for it" : "uses its last known address");
 }
 
 static int pass_run(struct background_job *job)
@@ -147,7 +147,7 @@ static int pass_run(struct background_job *job)
     store_view_close(&v);
     address_watch(&pass, slice_str(p->config->peer_listen));
     finding_publish(p, &pass.worst);
-    problem_add(&p->worst, &job->problems);
+    problem_add(&p->worst, &job->conditions);
     if (job->now.level) /* a store that is being rebuilt lacks members */
         rc = save(p, buf_slice(&pass.text), &job->error);
     buf_close(&pass.text);

@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "node/core/cluster/problems.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 
@@ -62,8 +62,8 @@ void replicas_compare(const struct replication_status *s, char *out, size_t n)
 static void problem_add(const struct replicas *r)
 {
     if (r->differ)
-        member_problems_add(&r->job->problems, PROBLEM_REPLICAS_DIFFER,
-                            "REPLICAS DIFFER from the majority: %s (mailctl verify)", r->names);
+        condition_add(&r->job->conditions, CONDITION_REPLICAS_DIFFER,
+                      "REPLICAS DIFFER from the majority: %s (mailctl verify)", r->names);
 }
 
 static void compared(struct task *t)

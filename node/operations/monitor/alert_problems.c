@@ -3,42 +3,18 @@
 #include "base/json.h"
 #include "base/utf8.h"
 #include "node/core/cluster/redundancy.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 
 enum { KEY_SIZE = 400, REASONS_MAX = 3 };
 
-#define KEY_UNSERVED PROBLEM_NO_NODE_SERVES " grave"
-
-/* Problems that cause one another share an incident. Every other code is a group of its own. */
-static const struct {
-    const char *group, *codes;
-} groups[] = {
-    {ALERT_GROUP_SERVICE,
-     "no-leader unreachable no-answer node-drained probe-failing no-node-serves no-node-sends torn-log "
-     "peer-port-unreachable body-port-unreachable body-link-stalled peer-name-lookup slow-link slow-disk slow-cpu "
-     "error-budget-burning "
-     "disk-stalled worker-hung integrity-check disk-full state-full memory-full cluster-disk-full mail-in-one-zone "
-     "second-zone-away acknowledgement-degraded version-too-old not-a-member connection-limit file-limit "
-     "voter-missing out-of-service self-test-failing config-differs shared-address"},
-    {"clock", "clock-skew clock-jump"},
-    {"certificate", "certificate-self-signed certificate-validity acme-failed"},
-    {"filter", "filter-unreachable filter-controller-unreachable milter-unreachable no-node-scans scanner-size-limit"},
-    {"outbound",
-     "resolver-unavailable smarthost-unavailable smarthost-login-refused outbound-blocked outbound-deferred "
-     "outbound-rejected provider-blocks-node"},
-    {"directory", "directory-unavailable directory-sync-stale"},
-    {"backup", "backup-failing backup-damaged backup-drill-failed backup-directory-damaged backup-stale "
-               "backup-schedule-blocked"},
-};
+#define KEY_UNSERVED "no-node-serves grave"
 
 static const char *group_of(const char *code)
 {
-    for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++)
-        for (struct slice codes = slice_str(groups[i].codes); codes.n > 0;)
-            if (slice_eq(slice_word(&codes), slice_str(code)))
-                return groups[i].group;
-    return code;
+    const char *group = condition_kinds[condition_code_find(slice_str(code))].group;
+    return strcmp(code, "node-drained") == 0 ? ALERT_GROUP_SERVICE : group ? group : code;
 }
 
 json_t *alert_line(const char *text)
@@ -69,8 +45,8 @@ bool alert_member_is_away(const struct member_status *m)
     return !m->self && (!m->reachable || is_absence(m->state));
 }
 
-static json_t *condition_add(struct alert_problems *p, const char *key, const char *node, const char *code,
-                             const struct problem_advice *a)
+static json_t *problem_add(struct alert_problems *p, const char *key, const char *node, const char *code,
+                           const struct problem_advice *a)
 {
     json_t *problem = json_object_get(p->observation->problems, key);
     if (!problem) {
@@ -98,7 +74,7 @@ static void quorum_loss_add(struct alert_problems *p)
         .grave = true};
     snprintf(a.title, sizeof a.title, "Quorum lost: %s has no contact with a majority of the nodes",
              p->observation->node);
-    condition_add(p, ALERT_NO_QUORUM, p->observation->node, "no-leader", &a);
+    problem_add(p, ALERT_NO_QUORUM, p->observation->node, "no-leader", &a);
 }
 
 static bool is_drained(const struct alert_problems *p, const char *node)
@@ -142,7 +118,7 @@ static void drain_add(struct alert_problems *p, const struct member_status *m)
              away ? "was drained and has not returned" : "is still drained",
              a.grave ? ", and no node serves clients" : "");
     snprintf(key, sizeof key, "drained %s", a.grave ? "*" : m->name);
-    json_object_set_new(condition_add(p, key, m->name, "node-drained", &a), "planned", json_boolean(!a.grave));
+    json_object_set_new(problem_add(p, key, m->name, "node-drained", &a), "planned", json_boolean(!a.grave));
 }
 
 /* "" if it is ready. For a node whose answer is late, its state has to do. */
@@ -181,8 +157,8 @@ static void unserved_add(struct alert_problems *p)
     struct problem_advice a;
     if (!any_node_serves(p) || !alert_no_node_serves(p, text)) /* drain_add and problems_find explain the first */
         return;
-    problem_explain("cluster", PROBLEM_NO_NODE_SERVES, slice_str(text), true, &a);
-    condition_add(p, KEY_UNSERVED, "cluster", PROBLEM_NO_NODE_SERVES, &a);
+    problem_explain(&(struct condition){CONDITION_NO_NODE_SERVES, .subject = "cluster", .detail = text}, true, &a);
+    problem_add(p, KEY_UNSERVED, "cluster", "no-node-serves", &a);
 }
 
 void alert_problems_add_no_backup(struct alert_problems *p)
@@ -194,7 +170,7 @@ void alert_problems_add_no_backup(struct alert_problems *p)
         .command = "mailctl backup status",
         .fix = "",
         .runbook = "runbooks/backup-and-restore.md#back-up-to-a-bucket"};
-    condition_add(p, ALERT_NO_BACKUP, "cluster", ALERT_NO_BACKUP, &a);
+    problem_add(p, ALERT_NO_BACKUP, "cluster", ALERT_NO_BACKUP, &a);
 }
 
 void alert_problems_begin(struct alert_problems *p)
@@ -222,18 +198,18 @@ static void outage_explain(struct slice what, struct problem_advice *a)
         (int)what.n, (const char *)what.p);
 }
 
-void alert_problems_add(void *arg, const char *node, const char *code, struct slice what)
+void alert_problems_add(struct alert_problems *p, const struct condition *c)
 {
-    struct alert_problems *p = arg;
+    const char *node = c->subject, *code = c->code_text;
     struct problem_advice a;
     char key[KEY_SIZE];
-    if (!problem_explain(node, code, what, p->observation->quorum, &a))
+    if (condition_kinds[c->code].severity < SEVERITY_WARNING || !problem_explain(c, p->observation->quorum, &a))
         return;
-    if (strcmp(code, PROBLEM_NO_NODE_SERVES) == 0 && (strcmp(node, "cluster") != 0 || any_node_may_serve(p)))
+    if (c->code == CONDITION_NO_NODE_SERVES && (strcmp(node, "cluster") != 0 || any_node_may_serve(p)))
         return; /* for mailctl status: drain_add or unserved_add has the alert */
-    bool is_probe = strcmp(code, PROBLEM_PROBE_FAILING) == 0;
+    bool is_probe = c->code == CONDITION_PROBE_FAILING;
     if (is_probe && !p->probe_passes)
-        outage_explain(what, &a);
+        outage_explain(slice_str(c->detail), &a);
     if (is_drained(p, node) && (is_absence(code) || is_probe))
         return;
     if (is_absence(code)) { /* each further node is news, and the restarts of an upgrade must not add up */
@@ -242,7 +218,7 @@ void alert_problems_add(void *arg, const char *node, const char *code, struct sl
     } else {
         snprintf(key, sizeof key, "%s%s", code, a.grave ? " grave" : "");
     }
-    json_t *problem = condition_add(p, key, node, code, &a);
-    if (strcmp(code, PROBLEM_TWO_VOTERS) == 0 && redundancy_is_growing(p->status)) /* an open alert stays open */
+    json_t *problem = problem_add(p, key, node, code, &a);
+    if (c->code == CONDITION_TWO_VOTERS && redundancy_is_growing(p->status)) /* an open alert stays open */
         json_object_set_new(problem, "planned", json_true());
 }

@@ -14,8 +14,8 @@ struct alert_problems {
 
 /* Adds the loss of the quorum, drained nodes, and that no node serves. */
 void alert_problems_begin(struct alert_problems *p);
-/* For problems_find, afterwards. Its argument is the struct. */
-problem_each alert_problems_add;
+/* Afterwards, for each condition. */
+void alert_problems_add(struct alert_problems *p, const struct condition *c);
 
 void alert_problems_add_no_backup(struct alert_problems *p);
 

@@ -12,6 +12,7 @@
 #include "node/operations/monitor/alert_format.h"
 #include "node/operations/monitor/alert_outage.h"
 #include "node/operations/monitor/alert_problems.h"
+#include "replication/condition.h"
 #include "replication/node_file.h"
 
 #include <limits.h>
@@ -41,6 +42,7 @@ struct alerts {
     bool in_round, decides, is_off, any_probe_passes;
     int64_t round_ms, observed_ms; /* steady: when the last round began and ended */
     struct replication_status status;
+    struct conditions found; /* of `status` */
     struct question question;
     struct {
         struct compute_job job;
@@ -286,7 +288,9 @@ static void observe(struct alerts *a, json_t *const *answers, unsigned n)
     }
     a->any_probe_passes = p.probe_passes;
     alert_problems_begin(&p);
-    problems_find(&a->status, a->services, alert_problems_add, &p);
+    problems_find(&a->status, a->services);
+    CONDITIONS_EACH(c, &a->found)
+        alert_problems_add(&p, c);
     if (lacks_backup(a))
         alert_problems_add_no_backup(&p);
     if (!alert_no_node_serves(&p, a->unserved)) {
@@ -370,19 +374,19 @@ static void status_got(struct task *t)
     questions_ask(a->questions, q);
 }
 
-static void channel_problem_add(const struct alerts *a, struct member_problems *found)
+static void channel_problem_add(const struct alerts *a, struct conditions *found)
 {
     for (unsigned i = 0; a->decides && i < a->outbox.channels.n; i++) {
         const struct alert_channel *c = &a->outbox.channels.list[i];
         if (alert_outbox_error(&a->outbox, c)) {
-            member_problems_add(found, PROBLEM_ALERT_CHANNEL, "alerts do not reach %s: see mailctl alert list",
-                                c->kind >= ALERT_JSON ? c->name : "a mail address");
+            condition_add(found, CONDITION_ALERT_CHANNEL_FAILING, "alerts do not reach %s: see mailctl alert list",
+                          c->kind >= ALERT_JSON ? c->name : "a mail address");
             return;
         }
     }
 }
 
-void alerts_tick(struct alerts *a, const struct alerts_node *node, struct member_problems *found)
+void alerts_tick(struct alerts *a, const struct alerts_node *node, struct conditions *found)
 {
     struct replication_now now;
     replication_now(a->services->replication, &now);
@@ -396,13 +400,13 @@ void alerts_tick(struct alerts *a, const struct alerts_node *node, struct member
     ledger_flush(a);
     channel_problem_add(a, found);
     if (a->decides && node->not_ready && a->observed_ms - a->served_ms >= a->seen.delay_ms)
-        member_problems_add(found, PROBLEM_NO_NODE_SERVES, "%s", a->unserved);
+        condition_add(found, CONDITION_NO_NODE_SERVES, "%s", a->unserved);
     if (a->in_round || node->stopping || clock_steady_ms() - a->round_ms < period_ms(a))
         return;
     a->in_round = true;
     a->round_ms = clock_steady_ms();
     a->status = (struct replication_status){
-        .task.run = status_got, .home = questions_home(a->questions), .timeout_ms = ANSWER_MS};
+        .task.run = status_got, .home = questions_home(a->questions), .timeout_ms = ANSWER_MS, .conditions = &a->found};
     replication_status(a->services->replication, &a->status);
 }
 
@@ -559,6 +563,7 @@ void alerts_free(struct alerts **ap)
     buf_close(&a->save.text);
     json_decref(a->ledger.records);
     json_decref(a->conditions);
+    conditions_close(&a->found);
     json_decref(a->seen.problems);
     json_decref(a->seen.away);
     json_decref(a->seen.answers);

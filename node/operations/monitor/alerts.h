@@ -24,7 +24,7 @@ struct alerts_node {
     const char *not_ready, *not_read_ready; /* the reasons of /readyz and /readyz/read; NULL: ready */
 };
 /* A few times a second, on a member. Adds a failing channel, and that no node serves, to `found`. */
-void alerts_tick(struct alerts *a, const struct alerts_node *node, struct member_problems *found);
+void alerts_tick(struct alerts *a, const struct alerts_node *node, struct conditions *found);
 
 /* Did the probe of any node pass in the last round? */
 bool alerts_probe_passes(const struct alerts *a);

@@ -1,5 +1,7 @@
 #include "node/operations/monitor/disk_watch.h"
 
+#include "replication/condition.h"
+
 #include <stdbool.h>
 
 enum { HOUR_MS = 3600 * 1000, SAMPLES_MIN = 6, DAYS_AHEAD = 3 };
@@ -37,23 +39,23 @@ static int64_t trend_left_ms(const struct disk_trend *t, int64_t now_ms)
 }
 
 void disk_watch_tick(struct disk_watch *w, int64_t now_ms, uint64_t corrupt, uint64_t free_bytes,
-                     struct member_problems *out)
+                     struct conditions *out)
 {
     if (corrupt > w->corrupt)
         w->corrupt_until_ms = now_ms + HOUR_MS;
     w->corrupt = corrupt;
     if (now_ms < w->corrupt_until_ms)
-        member_problems_add(out, "disk-corrupt",
-                            "it has read corrupt data from its disk in the last hour: check the disk");
+        condition_add(out, CONDITION_DISK_CORRUPT,
+                      "it has read corrupt data from its disk in the last hour: check the disk");
 
     trend_add(&w->bytes, now_ms, free_bytes);
     if (trend_is_steep(&w->bytes))
-        member_problems_add(out, "disk-filling",
-                            "its disk will be full within %d days: free up space, or enlarge the disk", DAYS_AHEAD);
+        condition_add(out, CONDITION_DISK_FILLING,
+                      "its disk will be full within %d days: free up space, or enlarge the disk", DAYS_AHEAD);
     else if (trend_is_steep(&w->inodes))
-        member_problems_add(
-            out, "disk-filling",
-            "its disk will be out of inodes within %d days: remove unrelated files, or enlarge the disk", DAYS_AHEAD);
+        condition_add(out, CONDITION_DISK_FILLING,
+                      "its disk will be out of inodes within %d days: remove unrelated files, or enlarge the disk",
+                      DAYS_AHEAD);
 }
 
 void disk_watch_inodes(struct disk_watch *w, int64_t now_ms, uint64_t free_inodes)

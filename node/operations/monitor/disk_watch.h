@@ -2,7 +2,7 @@
 #ifndef NODE_MONITOR_DISK_WATCH_H
 #define NODE_MONITOR_DISK_WATCH_H
 
-#include "replication/problems.h"
+#include "replication/condition_list.h"
 
 #include <stdint.h>
 
@@ -22,7 +22,7 @@ struct disk_watch {
 
 /* now_ms: steady. corrupt: cases of corruption since the start. free_bytes: what new mail may use. */
 void disk_watch_tick(struct disk_watch *w, int64_t now_ms, uint64_t corrupt, uint64_t free_bytes,
-                     struct member_problems *out);
+                     struct conditions *out);
 /* free_inodes: UINT64_MAX if the file system has no count. */
 void disk_watch_inodes(struct disk_watch *w, int64_t now_ms, uint64_t free_inodes);
 /* The time until the first of the two runs out, at the rate of the last day. INT64_MAX: not in sight, or not known yet. */

@@ -2,8 +2,8 @@
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "node/core/cluster/problems.h"
 #include "protocol/admin/text.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 
@@ -28,34 +28,18 @@ static bool keeps_failing(const struct background_status *st, int64_t now_ms)
 
 /* ---- problems ---- */
 
-static void problems_append(struct member_problems *out, const struct member_problems *more)
+void job_report_problems(struct background *b, int64_t now_ms, struct conditions *out)
 {
-    struct slice texts = slice_str(more->texts), codes = slice_str(more->codes);
-    while (codes.n > 0) {
-        char code[sizeof more->codes];
-        const struct slice word = slice_word(&codes), text = slice_first(texts, slice_find(texts, ';'));
-        (void)snprintf(code, sizeof code, "%.*s", (int)word.n, (const char *)word.p);
-        member_problems_add(out, code, "%.*s", (int)text.n, (const char *)text.p);
-        texts = slice_from(texts, text.n + strlen("; "));
-    }
-}
-
-/* One problem of each kind is enough to lead to the list, and leaves room for others. */
-void job_report_problems(struct background *b, int64_t now_ms, struct member_problems *out)
-{
-    struct member_problems overdue = {0}, failing = {0};
     struct background_status st;
+    background_conditions(b, out);
     for (size_t i = 0; background_status_get(b, i, &st); i++) {
-        problems_append(out, &st.problems);
-        if (!overdue.codes[0] && is_overdue(&st, now_ms))
-            member_problems_add(&overdue, PROBLEM_JOB_OVERDUE,
-                                "its background job %s makes no progress: see mailctl node jobs", st.row->name);
-        if (!failing.codes[0] && !st.row->reports_itself && keeps_failing(&st, now_ms))
-            member_problems_add(&failing, PROBLEM_JOB_FAILING,
-                                "its background job %s keeps failing: see mailctl node jobs", st.row->name);
+        if (is_overdue(&st, now_ms))
+            condition_add(out, CONDITION_JOB_OVERDUE, "its background job %s makes no progress: see mailctl node jobs",
+                          st.row->name);
+        if (!st.row->reports_itself && keeps_failing(&st, now_ms))
+            condition_add(out, CONDITION_JOB_FAILING, "its background job %s keeps failing: see mailctl node jobs",
+                          st.row->name);
     }
-    problems_append(out, &overdue);
-    problems_append(out, &failing);
 }
 
 /* ---- the list ---- */
@@ -82,8 +66,8 @@ static const char *result_of(const struct background_status *st)
 {
     if (st->report[0])
         return st->report;
-    if (st->problems.texts[0])
-        return st->problems.texts;
+    if (st->condition.text[0])
+        return st->condition.text;
     if (st->error)
         return st->why.text;
     if (st->work_error.text[0])
@@ -99,7 +83,7 @@ static json_t *row_of(const struct background_status *st, int64_t now_ms)
         "waits_for", text_or_null(st->row->is_off ? NULL : st->waits_for), "every_ms", (json_int_t)st->row->every_ms,
         "last_run_ms", st->ended_ms ? json_integer(ended_ms) : json_null(), "took_ms",
         st->ended_ms ? json_integer(st->took_us / 1000) : json_null(), "ok",
-        !st->error && !st->problems.texts[0] && !st->work_error.text[0], "result", text_or_null(result_of(st)), "runs",
+        !st->error && !st->condition.text[0] && !st->work_error.text[0], "result", text_or_null(result_of(st)), "runs",
         (json_int_t)st->totals->runs, "failures", (json_int_t)st->totals->failures);
 }
 

@@ -10,7 +10,7 @@
 
 void job_report_metrics(struct background *b, struct metrics *m);
 /* Adds the jobs' own problems, and reports jobs that are overdue or keep failing. now_ms: on the steady clock. */
-void job_report_problems(struct background *b, int64_t now_ms, struct member_problems *out);
+void job_report_problems(struct background *b, int64_t now_ms, struct conditions *out);
 /* A new array with an object for each job. */
 json_t *job_report_rows(struct background *b, int64_t now_ms);
 /* Answers QUESTION_JOBS with that array. */

@@ -5,13 +5,13 @@
 #include "base/log.h"
 #include "io/loop.h"
 #include "io/pem.h"
-#include "node/core/cluster/problems.h"
 #include "node/core/config/config.h"
 #include "node/operations/balancers/ways.h"
 #include "node/operations/monitor/probe_check.h"
 #include "node/operations/monitor/probe_heartbeat.h"
 #include "node/core/runtime/metrics.h"
 #include "node/frontend/tls/tls.h"
+#include "replication/condition.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -127,16 +127,16 @@ static void failures_count(struct probe *p, const struct round *r)
     }
 }
 
-static void problems_add(struct probe *p, struct member_problems *problems)
+static void problems_add(struct probe *p, struct conditions *problems)
 {
     struct err_detail e;
     if (p->failures >= FAILURES_MIN) {
         failure_describe(&p->counted, &e);
-        member_problems_add(problems, PROBLEM_PROBE_FAILING, "%s", e.text);
+        condition_add(problems, CONDITION_PROBE_FAILING, "%s", e.text);
     }
     if (p->heartbeat.failures >= FAILURES_MIN && heartbeat_refresh(&p->heartbeat))
-        member_problems_add(problems, PROBLEM_HEARTBEAT_FAILING, "cannot call the heartbeat URL: %s",
-                            p->heartbeat.why.text);
+        condition_add(problems, CONDITION_HEARTBEAT_FAILING, "cannot call the heartbeat URL: %s",
+                      p->heartbeat.why.text);
 }
 
 static void success_write(void *arg, const char *name, struct buf *out)
@@ -358,7 +358,7 @@ static void rounds_schedule(struct probe *p)
     }
 }
 
-void probe_tick(struct probe *p, const struct replication_now *now, bool serving, struct member_problems *problems)
+void probe_tick(struct probe *p, const struct replication_now *now, bool serving, struct conditions *problems)
 {
     struct store_view *v;
     if (store_view_open(p->services->store, &v) == 0) {

@@ -50,7 +50,7 @@ struct tls;
 struct probe *probe_new(struct services *s, const struct config *c, struct tls *tls, struct loop *loop,
                         struct metrics *m);
 /* A few times a second, on a member. serving: this node's listeners are open. */
-void probe_tick(struct probe *p, const struct replication_now *now, bool serving, struct member_problems *problems);
+void probe_tick(struct probe *p, const struct replication_now *now, bool serving, struct conditions *problems);
 void probe_stop(struct probe *p);  /* before replication stops; no tick may follow */
 void probe_free(struct probe **p); /* after the loop has ended */
 

@@ -378,7 +378,7 @@ const struct background_calls uptime_job = {.run = writer_run, .pause = writer_p
 static int alarm_run(struct background_job *job)
 {
     struct uptime *u = job->state;
-    uptime_alarm_tick(u->alarm, &job->now, &job->problems);
+    uptime_alarm_tick(u->alarm, &job->now, &job->conditions);
     return 0;
 }
 

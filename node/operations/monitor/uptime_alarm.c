@@ -1,12 +1,12 @@
 #include "node/operations/monitor/uptime_alarm.h"
 
 #include "base/clock.h"
-#include "node/core/cluster/problems.h"
 #include "node/operations/monitor/probe_plan.h"
 #include "node/operations/monitor/uptime_burn.h"
 #include "node/operations/monitor/uptime_record.h"
 #include "node/operations/monitor/uptime_sample.h"
 #include "node/operations/monitor/uptime_store.h"
+#include "replication/condition.h"
 
 enum { ASK_MS = 2000, VERDICT_SLACK_MS = 30000 };
 
@@ -91,7 +91,7 @@ static void requests_judge(struct uptime_alarm *a, bool has_quorum)
     }
 }
 
-void uptime_alarm_tick(struct uptime_alarm *a, const struct replication_now *now, struct member_problems *problems)
+void uptime_alarm_tick(struct uptime_alarm *a, const struct replication_now *now, struct conditions *problems)
 {
     int64_t steady_ms = clock_steady_ms();
     settings_read(a);
@@ -100,8 +100,8 @@ void uptime_alarm_tick(struct uptime_alarm *a, const struct replication_now *now
         requests_judge(a, now->writable);
     }
     if (a->is_probing && now->writable)
-        member_problems_add(problems, PROBLEM_BUDGET_BURNING, "%s",
-                            steady_ms < a->burning_until_ms ? a->by_probe.text : a->by_requests.text);
+        condition_add(problems, CONDITION_ERROR_BUDGET_BURNING, "%s",
+                      steady_ms < a->burning_until_ms ? a->by_probe.text : a->by_requests.text);
 }
 
 struct uptime_alarm *uptime_alarm_new(struct services *s, struct questions *questions)

@@ -3,6 +3,8 @@
 #ifndef NODE_MONITOR_UPTIME_OUTBOUND_H
 #define NODE_MONITOR_UPTIME_OUTBOUND_H
 
+#include "replication/condition_list.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -25,7 +27,7 @@ enum uptime_outbound {
 /* Times are on the steady clock; 0: never. */
 struct uptime_sender {
     bool sends, has_quorum, is_read_only;
-    const char *codes; /* of the node's problems, as in struct member_problems */
+    struct condition_set has; /* the node's conditions */
     int64_t delivered_ms;
 };
 

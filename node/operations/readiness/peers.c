@@ -1,43 +1,33 @@
-/* A message is a form byte, and then
- *   FORM_CONFIG    JSON: {"values": config_describe, "file": text, "file_code": text, "sni_names": [text],
- *                  "notices": {code: text}}
- *   FORM_RESULTS   the members of struct test_results, in their order, and the checksum of that JSON, each as a u64
- *   FORM_REQUEST   nothing: the sender has missed the configuration with that checksum
- * Other forms, and anything after the known fields, are ignored. */
+/* Two parts of a member's report:
+ *   PART_CONFIG   JSON: {"values": config_describe, "file": text, "file_code": text, "sni_names": [text], "notices": {code: text}}
+ *   PART_TESTS    the members of struct test_results, each as a u64
+ * Anything after the known fields is ignored. */
 #include "node/operations/readiness/peers.h"
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "node/core/cluster/questions.h"
-#include "node/core/cluster/tell.h"
-
-enum { FORM_CONFIG = 1, FORM_RESULTS = 2, FORM_REQUEST = 3 };
-enum { RESULTS_MS = 1000, RESULTS_VALID_MS = 3000 };
+#include "replication/report.h"
 
 struct peer {
-    uint64_t id; /* 0: unused, or this node */
+    struct report_part config_part, tests_part;
     json_t *message;
-    uint64_t checksum;     /* of the message as it was sent */
-    struct config *config; /* NULL: not known yet */
-    struct test_results results;
-    int64_t results_until_ms;
+    struct config *config;       /* NULL: not known yet */
+    struct test_results results; /* all zero unless they are fresh */
 };
 
 struct readiness_peers {
     struct services *services;
-    struct task_queue *home;
     struct peer own, others[REPLICATION_MEMBERS_MAX];
     uint64_t generation;
     int64_t change_until_ms; /* node_configs.awaits_change */
-    struct buf config_sent, results_sent;
-    int64_t results_due_ms;
 };
 
-static void peer_clear(struct peer *peer)
+static void peer_close(struct peer *peer)
 {
     json_decref(peer->message);
     config_free(&peer->config);
-    *peer = (struct peer){0};
+    bytes_unref(&peer->config_part.bytes);
+    bytes_unref(&peer->tests_part.bytes);
 }
 
 static bool is_same_member(const json_t *a, const json_t *b, const char *key)
@@ -45,15 +35,13 @@ static bool is_same_member(const json_t *a, const json_t *b, const char *key)
     return json_equal(json_object_get(a, key), json_object_get(b, key));
 }
 
-static void peer_config_set(struct readiness_peers *p, struct peer *peer, struct slice json)
+static void config_read(struct readiness_peers *p, struct peer *peer)
 {
-    if (peer->checksum == checksum64(json))
-        return;
+    const struct slice json = bytes_slice(peer->config_part.bytes);
     json_t *before = peer->message;
     config_free(&peer->config);
-    peer->checksum = checksum64(json);
     peer->message = json_loadb((const char *)json.p, json.n, 0, NULL);
-    if (before &&
+    if (before && peer->message &&
         !(is_same_member(before, peer->message, "values") && is_same_member(before, peer->message, "sni_names")))
         p->change_until_ms = peer == &p->own ? 0 : clock_steady_ms() + DRIFT_CHANGE_MS;
     json_decref(before);
@@ -65,76 +53,35 @@ static void peer_config_set(struct readiness_peers *p, struct peer *peer, struct
 
 /* ---- sending ---- */
 
-/* member 0: all. */
-static void tell(const struct readiness_peers *p, uint64_t member, struct slice message)
-{
-    if (p->services->replication)
-        replication_tell(p->services->replication, member, message);
-}
-
 void readiness_peers_config_set(struct readiness_peers *p, const struct node_config *own)
 {
     json_t *message = json_pack("{s:O, s:s, s:s, s:O, s:O*}", "values", own->values, "file", own->file, "file_code",
                                 own->file_code, "sni_names", own->sni_names, "notices", own->notices);
-    buf_clear(&p->config_sent);
-    buf_append(&p->config_sent, (const uint8_t[]){TELL_READINESS, FORM_CONFIG}, 2);
-    json_append(&p->config_sent, message, JSON_COMPACT);
+    struct buf text = {0};
+    json_append(&text, message, JSON_COMPACT);
     json_decref(message);
-    peer_config_set(p, &p->own, slice_from(buf_slice(&p->config_sent), 2));
-}
-
-static void former_members_forget(struct readiness_peers *p)
-{
-    struct store_view *v;
-    struct store_member m;
-    if (store_view_open(p->services->store, &v))
-        return;
-    for (struct peer *peer = p->others; peer < p->others + REPLICATION_MEMBERS_MAX; peer++)
-        if (peer->id && clock_steady_ms() >= peer->results_until_ms && store_member_get(v, peer->id, &m) != 0) {
-            peer_clear(peer);
-            p->generation++;
-        }
-    store_view_close(&v);
+    bytes_unref(&p->own.config_part.bytes);
+    p->own.config_part.bytes = bytes_copy(buf_slice(&text));
+    buf_close(&text);
+    config_read(p, &p->own);
 }
 
 void readiness_peers_tell(struct readiness_peers *p, const struct test_results *own)
 {
-    const uint64_t fields[] = {
-        own->serves,    own->failed[DUTY_READ], own->failed[DUTY_WRITE], own->failed[DUTY_OUTBOUND],
-        own->passed,    own->holds_address,     own->balancers,          own->account,
-        p->own.checksum};
-    const int64_t now = clock_steady_ms();
+    const uint64_t fields[] = {own->serves, own->failed[DUTY_READ], own->failed[DUTY_WRITE], own->failed[DUTY_OUTBOUND],
+                               own->passed, own->holds_address,     own->balancers,          own->account};
     struct buf out = {0};
     p->own.results = *own;
-    p->own.results_until_ms = now + RESULTS_VALID_MS;
-    buf_append(&out, (const uint8_t[]){TELL_READINESS, FORM_RESULTS}, 2);
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
         buf_put_u64(&out, fields[i]);
-    if (now >= p->results_due_ms || !slice_eq(buf_slice(&out), buf_slice(&p->results_sent))) {
-        p->results_due_ms = clock_beat_ms(now, RESULTS_MS);
-        tell(p, 0, buf_slice(&out));
-        former_members_forget(p);
-    }
-    buf_close(&p->results_sent);
-    p->results_sent = out;
+    replication_part_set(p->services->replication, PART_CONFIG, bytes_slice(p->own.config_part.bytes));
+    replication_part_set(p->services->replication, PART_TESTS, buf_slice(&out));
+    buf_close(&out);
 }
 
 /* ---- receiving ---- */
 
-static struct peer *peer_get(struct readiness_peers *p, uint64_t member)
-{
-    struct peer *unused = NULL;
-    for (struct peer *peer = p->others; peer < p->others + REPLICATION_MEMBERS_MAX; peer++) {
-        if (peer->id == member)
-            return peer;
-        unused = unused || peer->id ? unused : peer;
-    }
-    if (unused) /* the member may be newer than this node's state */
-        *unused = (struct peer){.id = member, .results_until_ms = clock_steady_ms() + RESULTS_VALID_MS};
-    return unused;
-}
-
-static void results_read(const struct readiness_peers *p, struct peer *peer, struct slice bytes)
+static struct test_results results_read(struct slice bytes)
 {
     struct reader r = {.in = bytes};
     struct test_results results = {.serves = (uint32_t)read_u64(&r)};
@@ -144,47 +91,32 @@ static void results_read(const struct readiness_peers *p, struct peer *peer, str
     results.holds_address = read_u64(&r) != 0;
     results.balancers = read_u64(&r);
     results.account = read_u64(&r);
-    uint64_t checksum = read_u64(&r);
-    if (r.failed)
-        return;
-    if (checksum != peer->checksum)
-        tell(p, peer->id, slice_make((const uint8_t[]){TELL_READINESS, FORM_REQUEST}, 2));
-    peer->results = results;
-    peer->results_until_ms = clock_steady_ms() + RESULTS_VALID_MS;
+    return r.failed ? (struct test_results){0} : results;
 }
 
-/* Without bytes, the member has come up. */
-static void arrived(void *arg, const struct told *m)
+void readiness_peers_refresh(struct readiness_peers *p)
 {
-    struct readiness_peers *p = arg;
-    struct peer *peer = m->bytes.n ? peer_get(p, m->member) : NULL;
-    if (m->bytes.n == 0 || m->bytes.p[0] == FORM_REQUEST) {
-        tell(p, m->member, buf_slice(&p->config_sent));
-        p->results_due_ms = 0;
-    } else if (peer && m->bytes.p[0] == FORM_CONFIG) {
-        peer_config_set(p, peer, slice_from(m->bytes, 1));
-    } else if (peer && m->bytes.p[0] == FORM_RESULTS) {
-        results_read(p, peer, slice_from(m->bytes, 1));
+    for (unsigned slot = 0; slot < REPLICATION_MEMBERS_MAX; slot++) {
+        struct peer *peer = &p->others[slot];
+        if (replication_part_update(p->services->replication, slot, PART_CONFIG, &peer->config_part))
+            config_read(p, peer);
+        (void)replication_part_update(p->services->replication, slot, PART_TESTS, &peer->tests_part);
+        peer->results =
+            results_read(bytes_slice(report_part_is_fresh(&peer->tests_part) ? peer->tests_part.bytes : NULL));
     }
-}
-
-void readiness_peers_told(struct readiness_peers *p, uint64_t member, struct slice bytes)
-{
-    told_post(p->home, (struct told){.run = arrived, .arg = p, .member = member, .bytes = bytes});
 }
 
 /* ---- for other files ---- */
 
 static void config_add(const struct peer *peer, struct node_configs *all)
 {
-    all->nodes[all->n++] = (struct node_config){
-        .config = peer->config,
-        .values = json_object_get(peer->message, "values"),
-        .file = json_get_text(peer->message, "file"),
-        .file_code = json_get_text(peer->message, "file_code"),
-        .notices = json_object_get(peer->message, "notices"),
-        .sni_names = json_object_get(peer->message, "sni_names"),
-        .results = clock_steady_ms() < peer->results_until_ms ? peer->results : (struct test_results){0}};
+    all->nodes[all->n++] = (struct node_config){.config = peer->config,
+                                                .values = json_object_get(peer->message, "values"),
+                                                .file = json_get_text(peer->message, "file"),
+                                                .file_code = json_get_text(peer->message, "file_code"),
+                                                .notices = json_object_get(peer->message, "notices"),
+                                                .sni_names = json_object_get(peer->message, "sni_names"),
+                                                .results = peer->results};
 }
 
 uint64_t readiness_peers_configs(const struct readiness_peers *p, struct node_configs *all_r)
@@ -203,7 +135,7 @@ unsigned readiness_peers_results(const struct readiness_peers *p,
 {
     unsigned n = 0;
     for (unsigned i = 0; i < REPLICATION_MEMBERS_MAX; i++)
-        if (p->others[i].id && clock_steady_ms() < p->others[i].results_until_ms)
+        if (report_part_is_fresh(&p->others[i].tests_part))
             results_r[n++] = p->others[i].results;
     return n;
 }
@@ -211,27 +143,22 @@ unsigned readiness_peers_results(const struct readiness_peers *p,
 void readiness_peers_offers(const struct readiness_peers *p, struct offers *offers)
 {
     for (const struct peer *peer = p->others; peer < p->others + REPLICATION_MEMBERS_MAX; peer++)
-        if (peer->id)
-            offers->list[offers->n++] = clock_steady_ms() < peer->results_until_ms
-                                            ? test_results_offer(&peer->results, peer->id)
-                                            : (struct offer){.member = peer->id};
+        if (peer->tests_part.member)
+            offers->list[offers->n++] = test_results_offer(&peer->results, peer->tests_part.member);
 }
 
-struct readiness_peers *readiness_peers_new(struct services *s, struct task_queue *home)
+struct readiness_peers *readiness_peers_new(struct services *s)
 {
     struct readiness_peers *p = mem_zalloc(sizeof *p);
     p->services = s;
-    p->home = home;
     return p;
 }
 
 void readiness_peers_free(struct readiness_peers **p)
 {
-    peer_clear(&(*p)->own);
+    peer_close(&(*p)->own);
     for (unsigned i = 0; i < REPLICATION_MEMBERS_MAX; i++)
-        peer_clear(&(*p)->others[i]);
-    buf_close(&(*p)->config_sent);
-    buf_close(&(*p)->results_sent);
+        peer_close(&(*p)->others[i]);
     mem_free(*p);
     *p = NULL;
 }

@@ -1,5 +1,5 @@
 /* Exchanges configurations and test results between the members. They are kept in memory only.
- * Main thread, unless noted. */
+ * Main thread. */
 #ifndef NODE_READINESS_PEERS_H
 #define NODE_READINESS_PEERS_H
 
@@ -8,11 +8,11 @@
 
 struct readiness_peers;
 
-struct readiness_peers *readiness_peers_new(struct services *s, struct task_queue *home);
+struct readiness_peers *readiness_peers_new(struct services *s);
 void readiness_peers_free(struct readiness_peers **p); /* after the loop has ended */
 
-/* Any thread. bytes: TELL_READINESS, without its first byte; empty: the member has come up. */
-void readiness_peers_told(struct readiness_peers *p, uint64_t member, struct slice bytes);
+/* Reads the members' newest reports. */
+void readiness_peers_refresh(struct readiness_peers *p);
 
 /* Copies this node's configuration; `config` is ignored. Call it first, and after each change. */
 void readiness_peers_config_set(struct readiness_peers *p, const struct node_config *own);

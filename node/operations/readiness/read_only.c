@@ -2,15 +2,15 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "node/core/cluster/tell.h"
 #include "node/core/runtime/local_attributes.h"
 #include "node/core/settings/settings.h"
 #include "node/identity/auth/web_login_write.h"
+#include "replication/report.h"
 
 enum {
     CONFIRM_MS = 1000, /* between read barriers */
     BEHIND_MS = 5000,  /* a node whose last barrier began so long before it lost contact was not up to date */
-    RIVAL_MS = 2000,
+    RIVAL_MS = 2500,
 };
 
 struct read_only {
@@ -19,8 +19,7 @@ struct read_only {
     bool is_asking, is_lost, has_served;
     int64_t asked_ms, asked_cluster_ms, confirmed_cluster_ms;
     struct read_only_facts facts;
-    _Atomic uint64_t id, applied; /* these three are also for read_only_told */
-    _Atomic int64_t outranked_ms;
+    uint64_t applied;
 };
 
 const char *read_only_hindrance(const struct read_only_facts *f)
@@ -89,22 +88,28 @@ static void quorum_returned(struct read_only *r)
 
 /* ---- without one ---- */
 
-/* Only one survivor serves, because each has its own web logins. */
-void read_only_told(struct read_only *r, uint64_t member, struct slice bytes)
+/* Only one survivor serves, because each has its own web logins. PART_READ_ONLY is the applied index of one that could. */
+static void rivals_compare(struct read_only *r, uint64_t id)
 {
-    const uint64_t applied = read_u64(&(struct reader){.in = bytes});
-    if (applied > r->applied || (applied == r->applied && member < r->id))
-        r->outranked_ms = clock_steady_ms();
+    struct report_part part = {};
+    for (unsigned slot = 0; slot < REPLICATION_MEMBERS_MAX; slot++) {
+        (void)replication_part_update(r->services->replication, slot, PART_READ_ONLY, &part);
+        const uint64_t applied = read_u64(&(struct reader){.in = bytes_slice(part.bytes)});
+        if ((applied > r->applied || (applied == r->applied && part.member < id)) &&
+            part.heard_ms > r->facts.outranked_ms)
+            r->facts.outranked_ms = part.heard_ms;
+    }
+    bytes_unref(&part.bytes);
 }
 
-static void candidacy_tell(const struct read_only *r)
+static void candidacy_report(const struct read_only *r, bool is_writable)
 {
-    uint8_t bytes[1 + sizeof(uint64_t)] = {TELL_READ_ONLY};
+    uint8_t bytes[sizeof(uint64_t)];
     struct read_only_facts alone = r->facts;
     alone.outranked_ms = 0;
-    put_le64(bytes + 1, r->applied);
-    if (!read_only_hindrance(&alone))
-        replication_tell(r->services->replication, 0, slice_make(bytes, sizeof bytes));
+    put_le64(bytes, r->applied);
+    replication_part_set(r->services->replication, PART_READ_ONLY,
+                         slice_make(bytes, is_writable || read_only_hindrance(&alone) ? 0 : sizeof bytes));
 }
 
 static void publish(struct read_only *r)
@@ -128,17 +133,16 @@ void read_only_tick(struct read_only *r, const struct replication_now *now, bool
 {
     const bool has_returned = r->is_lost && !now->quorum_is_lost;
     settings_read(r);
-    r->id = now->id;
     r->applied = now->applied;
     r->is_lost = now->quorum_is_lost;
     r->facts.now_ms = clock_steady_ms();
     r->facts.contact_ms = now->contact_ms;
-    r->facts.outranked_ms = r->outranked_ms;
     r->facts.is_serving = is_serving && !now->stuck && !now->syncing && !now->refused;
     if (now->writable)
         confirm(r);
     else
-        candidacy_tell(r);
+        rivals_compare(r, now->id);
+    candidacy_report(r, now->writable);
     publish(r);
     if (has_returned)
         quorum_returned(r);

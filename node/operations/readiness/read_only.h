@@ -1,5 +1,5 @@
 /* Decides whether this node lets users read their mail without a quorum (the setting quorum_loss.read), and publishes that in
- * services.read_only. docs/internals/replication.md, "Without a quorum", has the design. Main thread, unless noted. */
+ * services.read_only. docs/internals/replication.md, "Without a quorum", has the design. Main thread. */
 #ifndef NODE_READINESS_READ_ONLY_H
 #define NODE_READINESS_READ_ONLY_H
 
@@ -23,8 +23,6 @@ struct read_only;
 struct read_only *read_only_new(struct services *s, struct task_queue *home, struct metrics *m);
 /* A few times a second, on a member. is_serving: the listeners are open for clients. */
 void read_only_tick(struct read_only *r, const struct replication_now *now, bool is_serving);
-/* TELL_READ_ONLY, without its first byte. Any thread. */
-void read_only_told(struct read_only *r, uint64_t member, struct slice bytes);
 /* Holds until a lost quorum has returned. */
 void read_only_turn_off(struct read_only *r, bool is_off);
 /* Why the node does not serve read-only now; NULL: it does. */

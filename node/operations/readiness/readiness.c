@@ -2,7 +2,6 @@
 
 #include "base/clock.h"
 #include "io/loop.h"
-#include "node/core/cluster/problems.h"
 #include "node/identity/directory/ldap/service.h"
 #include "node/frontend/listener/capacity.h"
 #include "node/operations/readiness/config_file.h"
@@ -18,6 +17,7 @@
 #include "node/transport/inbound/checks/checks.h"
 #include "node/transport/inbound/checks/private_clients.h"
 #include "node/transport/outbound/queue/queue.h"
+#include "replication/condition.h"
 #include "replication/health.h"
 
 #include <stdio.h>
@@ -366,7 +366,7 @@ static void decide(struct readiness *r, struct test_results *own, uint32_t faili
 }
 
 /* The other tests have problem codes of their own, or mean something only in comparison. */
-static void problems_add(struct readiness *r, struct member_problems *out)
+static void problems_add(struct readiness *r, struct conditions *out)
 {
     const char *const duties[DUTIES] = {r->why_not[DUTY_WRITE][0] ? "all clients" : "logins", "new mail",
                                         "outbound mail"};
@@ -375,33 +375,33 @@ static void problems_add(struct readiness *r, struct member_problems *out)
     while (d < DUTIES && !r->ejected_by[d])
         d++;
     if (d < DUTIES)
-        member_problems_add(out, PROBLEM_OUT_OF_SERVICE, "it leaves %s to the other nodes: %s", duties[d],
-                            r->why_not[d] + strlen(OUT_OF_SERVICE));
+        condition_add(out, CONDITION_OUT_OF_SERVICE, "it leaves %s to the other nodes: %s", duties[d],
+                      r->why_not[d] + strlen(OUT_OF_SERVICE));
     for (size_t i = 0; i < sizeof unreported / sizeof unreported[0]; i++)
         if (r->tests[unreported[i]].fault.duties && (d == DUTIES || r->ejected_by[d] != &r->tests[unreported[i]].fault))
-            member_problems_add(out, PROBLEM_SELF_TEST, "it fails a test of its own service: %s",
-                                r->tests[unreported[i]].fault.text);
+            condition_add(out, CONDITION_SELF_TEST_FAILING, "it fails a test of its own service: %s",
+                          r->tests[unreported[i]].fault.text);
     if (r->tests[TEST_SCANNER].fault.duties && r->host.config->clients && !r->why_not[DUTY_WRITE][0])
-        member_problems_add(out, PROBLEM_SCANNER,
-                            "it defers mail for lack of a virus scanner, and no other node takes over");
+        condition_add(out, CONDITION_NO_NODE_SCANS,
+                      "it defers mail for lack of a virus scanner, and no other node takes over");
     if (drift_has_lasted(buf_len(&r->differences) > 0, clock_steady_ms(), &r->differs_ms))
-        member_problems_add(out, PROBLEM_CONFIG_DIFFERS,
-                            "its maild.conf differs in keys that must be equal on all nodes: %.*s. Give all nodes "
-                            "the same values, and restart those that change",
-                            (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
+        condition_add(out, CONDITION_CONFIG_DIFFERS,
+                      "its maild.conf differs in keys that must be equal on all nodes: %.*s. Give all nodes "
+                      "the same values, and restart those that change",
+                      (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
 }
 
 static void shared_address_watch(struct readiness *r, const struct node_configs *all,
-                                 const struct balancer_list *checkers, struct member_problems *out)
+                                 const struct balancer_list *checkers, struct conditions *out)
 {
     const char *fault = shared_address_fault(all, checkers);
     if (!fault || !r->shared_failing_ms)
         r->shared_failing_ms = fault ? clock_steady_ms() : 0;
     else if (clock_steady_ms() - r->shared_failing_ms >= SHARED_ADDRESS_MS)
-        member_problems_add(out, PROBLEM_SHARED_ADDRESS, "%s", fault);
+        condition_add(out, CONDITION_SHARED_ADDRESS, "%s", fault);
 }
 
-void readiness_tick(struct readiness *r, unsigned serves, struct member_problems *problems)
+void readiness_tick(struct readiness *r, unsigned serves, struct conditions *problems)
 {
     const struct config *c = r->host.config;
     struct node_configs all;
@@ -415,6 +415,7 @@ void readiness_tick(struct readiness *r, unsigned serves, struct member_problems
     if (config_file_poll(&r->file))
         config_publish(r);
     filter_notices_poll(r);
+    readiness_peers_refresh(r->peers);
     uint64_t generation = readiness_peers_configs(r->peers, &all);
     if (all.n == 0)
         return;
@@ -456,22 +457,11 @@ const char *readiness_why_not(const struct readiness *r, enum duty d)
 
 /* ---- life ---- */
 
-void readiness_told(struct readiness *r, uint64_t member, struct slice bytes)
-{
-    readiness_peers_told(r->peers, member, bytes);
-}
-
-/* At once, so that a node that starts can compare itself before it opens its listeners. */
-void readiness_member_up(struct readiness *r, uint64_t member)
-{
-    readiness_peers_told(r->peers, member, SLICE_LITERAL(""));
-}
-
 struct readiness *readiness_new(const struct readiness_host *host)
 {
     struct readiness *r = mem_zalloc(sizeof *r);
     r->host = *host;
-    r->peers = readiness_peers_new(host->services, &host->loop->queue);
+    r->peers = readiness_peers_new(host->services);
     r->self_test = self_test_new(host->services, host->config, &host->loop->uv);
     r->dependencies =
         (struct dependencies){.services = host->services, .config = host->config, .loop = &host->loop->uv};

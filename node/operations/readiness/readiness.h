@@ -1,5 +1,5 @@
 /* Readiness: a node tests itself, compares the results and its configuration with the other members', and leaves a duty that it
- * does worse than another node (replication/serving.h). It keeps voting and replicating. Main thread, unless noted.
+ * does worse than another node (replication/serving.h). It keeps voting and replicating. Main thread.
  *
  *   self_test ───────┐                       ┌──► /readyz, /readyz/read, the queue
  *   dependencies ────┼──► faults ──► tests.h ┤
@@ -34,7 +34,7 @@ void readiness_stop(struct readiness *r);  /* while the loop still runs; no tick
 void readiness_free(struct readiness **r); /* after it has ended */
 
 /* A few times a second, on a member. serves: a bit for each duty that only tests or slowness could keep the node from. */
-void readiness_tick(struct readiness *r, unsigned serves, struct member_problems *problems);
+void readiness_tick(struct readiness *r, unsigned serves, struct conditions *problems);
 /* Whether the node may open its listeners: it has compared itself with the voters that it reaches, itself included, or has waited
  * long enough for them. */
 bool readiness_has_compared(struct readiness *r, unsigned voters_reachable);
@@ -46,9 +46,5 @@ void readiness_notices(const struct readiness *r, json_t *notices);
 void readiness_configs(const struct readiness *r, struct node_configs *all_r);
 /* After SIGHUP, as config_file_reloaded. Returns what is not in effect, or "". */
 const char *readiness_reloaded(struct readiness *r, const struct config *fresh, bool has_tls);
-
-/* Any thread: the events of replication_config. */
-void readiness_told(struct readiness *r, uint64_t member, struct slice bytes);
-void readiness_member_up(struct readiness *r, uint64_t member);
 
 #endif

@@ -2,7 +2,6 @@
 #include "node/pairing/move/service.h"
 
 #include "base/json.h"
-#include "node/core/cluster/problems.h"
 #include "node/pairing/move/address_changes.h"
 #include "node/pairing/move/audit_copy.h"
 #include "node/pairing/move/check.h"
@@ -12,6 +11,7 @@
 #include "node/pairing/move/queue.h"
 #include "node/pairing/move/users_check.h"
 #include "node/pairing/ownership/peer.h"
+#include "replication/condition.h"
 
 struct move_service {
     struct services *services;
@@ -52,8 +52,8 @@ int move_service_run(struct background_job *job)
             pair_job_start(service->services, job_run, service);
     }
     if (stuck)
-        member_problems_add(&job->problems, PROBLEM_MOVE_STUCK, "the move of %s to %s is stuck",
-                            json_get_text(stuck, "domain"), json_get_text(stuck, "to"));
+        condition_add(&job->conditions, CONDITION_DOMAIN_MOVE_STUCK, "the move of %s to %s is stuck",
+                      json_get_text(stuck, "domain"), json_get_text(stuck, "to"));
     json_decref(records);
     return 0;
 }

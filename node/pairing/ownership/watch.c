@@ -2,8 +2,8 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "node/core/cluster/problems.h"
 #include "node/pairing/ownership/peer.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 
@@ -69,29 +69,28 @@ static void survey_run(struct frame *job, void *arg)
     w->outcome = rc;
 }
 
-static void problems_add(const struct ownership_survey *s, bool is_unconfirmed, struct member_problems *out)
+static void problems_add(const struct ownership_survey *s, bool is_unconfirmed, struct conditions *out)
 {
     if (is_unconfirmed && s->lacks_pairing)
-        member_problems_add(out, PROBLEM_DOMAINS_UNCONFIRMED,
-                            "no domain accepts writes: the pairings differ from those before the restore");
+        condition_add(out, CONDITION_DOMAINS_UNCONFIRMED,
+                      "no domain accepts writes: the pairings differ from those before the restore");
     else if (is_unconfirmed)
-        member_problems_add(out, PROBLEM_DOMAINS_UNCONFIRMED, "no domain accepts writes: waiting for %s",
-                            s->undecided.count ? s->undecided.cluster : "the paired clusters");
+        condition_add(out, CONDITION_DOMAINS_UNCONFIRMED, "no domain accepts writes: waiting for %s",
+                      s->undecided.count ? s->undecided.cluster : "the paired clusters");
     if (s->lost.count)
-        member_problems_add(out, PROBLEM_DOMAIN_LOST, "domains that their owner has lost: %u, such as %s in cluster %s",
-                            s->lost.count, s->lost.domain, s->lost.cluster);
+        condition_add(out, CONDITION_DOMAIN_LOST, "domains that their owner has lost: %u, such as %s in cluster %s",
+                      s->lost.count, s->lost.domain, s->lost.cluster);
     if (s->doubled.count)
-        member_problems_add(out, PROBLEM_DOMAIN_DOUBLED,
-                            "domains that another cluster serves too: %u, such as %s in %s", s->doubled.count,
-                            s->doubled.domain, s->doubled.cluster);
+        condition_add(out, CONDITION_DOMAIN_DOUBLED, "domains that another cluster serves too: %u, such as %s in %s",
+                      s->doubled.count, s->doubled.domain, s->doubled.cluster);
     if (s->kept.count)
-        member_problems_add(out, PROBLEM_DOMAIN_COPY_KEPT,
-                            "copies of domains that may have mail which their owner lacks: %u, such as %s",
-                            s->kept.count, s->kept.domain);
+        condition_add(out, CONDITION_DOMAIN_COPY_KEPT,
+                      "copies of domains that may have mail which their owner lacks: %u, such as %s", s->kept.count,
+                      s->kept.domain);
     else if (s->unbacked.count)
-        member_problems_add(out, PROBLEM_DOMAIN_COPY_KEPT,
-                            "copies of domains whose owner confirms no backup: %u, such as %s in %s", s->unbacked.count,
-                            s->unbacked.domain, s->unbacked.cluster);
+        condition_add(out, CONDITION_DOMAIN_COPY_KEPT,
+                      "copies of domains whose owner confirms no backup: %u, such as %s in %s", s->unbacked.count,
+                      s->unbacked.domain, s->unbacked.cluster);
 }
 
 static int freezes_tick(struct background_job *job)
@@ -126,7 +125,7 @@ static int survey_tick(struct background_job *job)
     store_view_close(&v);
     if (!is_in_use)
         survey_forget(job);
-    problems_add(&w->last, is_unconfirmed, &job->problems);
+    problems_add(&w->last, is_unconfirmed, &job->conditions);
     if (is_in_use && !w->is_surveying && clock_steady_ms() >= w->survey_due_ms) {
         w->is_surveying = true;
         pair_job_start(job->services, survey_run, w);

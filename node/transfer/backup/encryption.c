@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "node/mailbox/objectstore/storage.h"
 #include "node/transfer/backup/records.h"
+#include "replication/condition.h"
 
 bool backup_key_is_unexported(const struct services *s, bool has_bucket)
 {
@@ -58,12 +59,11 @@ int plain_backups_run(struct background_job *job)
             continue;
         if (had_plain_points && !found.has_plain_points)
             (void)backup_directory_flag_set(job->services, &d, "plain_left", false, nullptr); /* the next run retries */
-        if (found.is_plain && !found.plain_is_chosen && !job->problems.codes[0])
-            member_problems_add(
-                &job->problems, "backup-not-encrypted",
-                "the backup in %.200s is not encrypted: back up to it with --key-to FILE to encrypt it, "
-                "or with --plain to keep it so",
-                d.folder);
+        if (found.is_plain && !found.plain_is_chosen && job->conditions.n == 0)
+            condition_add(&job->conditions, CONDITION_BACKUP_NOT_ENCRYPTED,
+                          "the backup in %.200s is not encrypted: back up to it with --key-to FILE to encrypt it, "
+                          "or with --plain to keep it so",
+                          d.folder);
     }
     json_decref(all);
     return 0;

@@ -4,9 +4,9 @@
 #include "base/log.h"
 #include "node/core/backup/age.h"
 #include "node/core/backup/bucket_state.h"
-#include "node/core/cluster/problems.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/settings/settings.h"
+#include "replication/condition.h"
 
 #include <math.h>
 
@@ -278,7 +278,7 @@ bool backup_node_is_member(const struct services *s, const json_t *record)
     return search.found;
 }
 
-void backup_records_problems(const struct services *s, bool has_bucket, struct member_problems *out)
+void backup_records_problems(const struct services *s, bool has_bucket, struct conditions *out)
 {
     json_t *drill = backup_record_get(s, BACKUP_DRILL);
     json_t *damage = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
@@ -287,25 +287,25 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct m
     const char *folder = json_get_string(drill, "folder");
     const int64_t overdue_ms = backup_directory_overdue_hours(s) * 3600 * 1000;
     if (json_get_string(drill, "error") && (folder ? backup_node_is_member(s, drill) : has_bucket))
-        member_problems_add(out, PROBLEM_BACKUP_DRILL,
-                            "the last restore drill failed (%s on %s): see mailctl backup status",
-                            folder ? folder : "the bucket", json_get_text(drill, "node"));
+        condition_add(out, CONDITION_BACKUP_DRILL_FAILED,
+                      "the last restore drill failed (%s on %s): see mailctl backup status",
+                      folder ? folder : "the bucket", json_get_text(drill, "node"));
     else if (damage && backup_node_is_member(s, damage))
-        member_problems_add(out, PROBLEM_BACKUP_DIRECTORY, "the backup directory on %s was damaged: %s",
-                            json_get_string(damage, "node"), json_get_text(damage, "folder"));
+        condition_add(out, CONDITION_BACKUP_DIRECTORY_DAMAGED, "the backup directory on %s was damaged: %s",
+                      json_get_string(damage, "node"), json_get_text(damage, "folder"));
     /* A later complete backup to the bucket ends this report too. */
     if (json_get_int(last, "lost") && (uint64_t)backup_age_ms(s) >= (uint64_t)age_of(s, json_get_int(last, "time_ms")))
-        member_problems_add(out, PROBLEM_BACKUP_FAILING, "message bodies that the last backup on %s lacks: %lld",
-                            json_get_text(last, "node"), json_get_int(last, "lost"));
+        condition_add(out, CONDITION_BACKUP_FAILING, "message bodies that the last backup on %s lacks: %lld",
+                      json_get_text(last, "node"), json_get_int(last, "lost"));
     if (newest && !backup_node_is_member(s, newest))
-        member_problems_add(out, PROBLEM_BACKUP_NODE,
-                            "the newest backup is on %s, which was removed or replaced: back up on another node",
-                            json_get_string(newest, "node"));
+        condition_add(out, CONDITION_BACKUP_NODE_REMOVED,
+                      "the newest backup is on %s, which was removed or replaced: back up on another node",
+                      json_get_string(newest, "node"));
     else if (newest && (overdue_ms ? backup_age_ms(s) >= overdue_ms
                                    : series_has_stopped(newest, replication_trusted_ms(s->replication))))
-        member_problems_add(out, "backup-stale",
-                            "the %s backups on %s have stopped: see journalctl -u merlion-backup there",
-                            overdue_ms ? "regular" : "daily", json_get_string(newest, "node"));
+        condition_add(out, CONDITION_BACKUP_STALE,
+                      "the %s backups on %s have stopped: see journalctl -u merlion-backup there",
+                      overdue_ms ? "regular" : "daily", json_get_string(newest, "node"));
     json_decref(directories);
     json_decref(damage);
     json_decref(drill);

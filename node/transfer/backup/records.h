@@ -65,7 +65,7 @@ json_t *backup_damage_get(const struct services *s, const char *name);
 /* Adds backup_age_ms, drill_age_ms, drill_error and backup_damage to a result. */
 void backup_summary_add(const struct services *s, json_t *result);
 /* Adds the problems of drills and of directory backups. */
-void backup_records_problems(const struct services *s, bool has_bucket, struct member_problems *out);
+void backup_records_problems(const struct services *s, bool has_bucket, struct conditions *out);
 void backup_records_metrics(struct metrics *m, struct services *s);
 
 #endif

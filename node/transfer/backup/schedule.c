@@ -9,8 +9,8 @@
 #include "node/transfer/backup/directory_run.h"
 #include "node/transfer/backup/drill.h"
 #include "node/transfer/backup/encryption.h"
-#include "node/core/cluster/problems.h"
 #include "node/core/settings/settings.h"
+#include "replication/condition.h"
 
 /* The pauses are for an outcome that could not be recorded. */
 enum { PAUSE_MS = 5000, DIRECTORY_PAUSE_MS = 600 * 1000, DRILL_PAUSE_MS = 3600 * 1000, DAY_MS = 24 * 3600 * 1000 };
@@ -223,33 +223,32 @@ const char *backup_schedule_obstacle(const struct services *s)
     return obstacle;
 }
 
-static void problems_add(const struct services *s, const struct bucket_state *st, struct member_problems *problems)
+static void problems_add(const struct services *s, const struct bucket_state *st, struct conditions *problems)
 {
     const char *error = json_get_string(st->failure, "error");
     const json_int_t lost = json_get_int(st->result, "lost");
     if (st->paused)
-        member_problems_add(problems, PROBLEM_BACKUP_PAUSED, "backups to the bucket are paused: %s", st->paused);
+        condition_add(problems, CONDITION_BACKUP_PAUSED, "backups to the bucket are paused: %s", st->paused);
     else if (error)
-        member_problems_add(problems, PROBLEM_BACKUP_FAILING, "the last backup to the bucket failed: %s", error);
+        condition_add(problems, CONDITION_BACKUP_FAILING, "the last backup to the bucket failed: %s", error);
     else if (lost)
-        member_problems_add(problems, PROBLEM_BACKUP_FAILING, "message bodies that the last backup lacks: %lld",
-                            (long long)lost);
+        condition_add(problems, CONDITION_BACKUP_FAILING, "message bodies that the last backup lacks: %lld",
+                      (long long)lost);
     const char *obstacle = obstacle_of(s, st);
     if (obstacle)
-        member_problems_add(problems, PROBLEM_BACKUP_SCHEDULE, "%s", obstacle);
+        condition_add(problems, CONDITION_BACKUP_SCHEDULE_BLOCKED, "%s", obstacle);
     json_t *damage = buf_len(&st->bucket) && !st->paused ? backup_damage_get(s, BACKUP_BUCKET_DAMAGE) : NULL;
     if (st->damaged && !st->paused)
-        member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "the backup in the bucket is damaged");
+        condition_add(problems, CONDITION_BACKUP_DAMAGED, "the backup in the bucket is damaged");
     else if (damage)
-        member_problems_add(problems, PROBLEM_BACKUP_DAMAGED, "in the backup bucket, %s",
-                            json_get_string(damage, "text"));
+        condition_add(problems, CONDITION_BACKUP_DAMAGED, "in the backup bucket, %s", json_get_string(damage, "text"));
     json_decref(damage);
     if (backup_key_is_unexported(s, buf_len(&st->bucket) && !st->paused))
-        member_problems_add(problems, PROBLEM_BACKUP_KEY, "the newest storage key is not saved");
+        condition_add(problems, CONDITION_BACKUP_KEY_NOT_EXPORTED, "the newest storage key is not saved");
     backup_records_problems(s, buf_len(&st->bucket) > 0, problems);
 }
 
-void backup_schedule_problems(const struct services *s, struct member_problems *problems)
+void backup_schedule_problems(const struct services *s, struct conditions *problems)
 {
     struct bucket_state st;
     if (bucket_state_read(s, &st, NULL) == 0)

@@ -14,7 +14,7 @@ struct backup_schedule *backup_schedule_new(struct services *s, struct loop *loo
  * bucket, the node that made the last directory backup drills that. After a pairing, each node repeats its daily directory backups. */
 extern const struct background_calls bucket_backup_job, restore_drill_job, pairing_backup_job;
 /* On the leader, once it has the cluster's time. */
-void backup_schedule_problems(const struct services *s, struct member_problems *problems);
+void backup_schedule_problems(const struct services *s, struct conditions *problems);
 /* Why a schedule that the operator has set cannot run, and after a colon what to do; NULL if all can. Any thread. */
 const char *backup_schedule_obstacle(const struct services *s);
 

@@ -4,10 +4,10 @@
 #include "base/domain_part.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "node/core/cluster/problems.h"
 #include "node/transfer/migration/child.h"
 #include "node/transfer/migration/schedule.h"
 #include "node/core/runtime/attribute_update.h"
+#include "replication/condition.h"
 #include "store/attribute_value.h"
 
 #include <stdio.h>
@@ -322,9 +322,9 @@ static int runner_run(struct background_job *job)
         err_set(&job->work_error, 0, "users whose last pass failed: %u; see mailctl migration status",
                 r->schedule.found.failed);
     if (r->schedule.found.failing)
-        member_problems_add(&job->problems, PROBLEM_MIGRATION_FAILING,
-                            "users whose migration keeps failing: %u, the first in %s", r->schedule.found.failing,
-                            r->schedule.found.failing_domain);
+        condition_add(&job->conditions, CONDITION_MIGRATION_FAILING,
+                      "users whose migration keeps failing: %u, the first in %s", r->schedule.found.failing,
+                      r->schedule.found.failing_domain);
     return 0;
 }
 

@@ -3,12 +3,12 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/debts.h"
-#include "node/core/cluster/problems.h"
 #include "node/transport/relay/balancers.h"
 #include "node/transport/relay/networks.h"
 #include "node/core/runtime/address.h"
 #include "node/core/runtime/client.h"
 #include "node/core/runtime/worker_backend.h"
+#include "replication/condition.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
 #include "store/lists.h"
@@ -70,13 +70,13 @@ void relay_note_health_check(struct relay *r, const char *address)
     balancers_note_health_check(r->balancers, address, clock_steady_ms());
 }
 
-void relay_problem(struct relay *r, struct member_problems *out)
+void relay_problem(struct relay *r, struct conditions *out)
 {
     pthread_mutex_lock(&r->lock);
     if (clock_steady_ms() < r->problem_until_ms)
-        member_problems_add(out, PROBLEM_RELAY_BALANCER,
-                            "%s is in relay.networks but may not relay, because it looks like a load balancer: %s",
-                            r->refused, sign_texts[r->refused_sign]);
+        condition_add(out, CONDITION_RELAY_FROM_BALANCER,
+                      "%s is in relay.networks but may not relay, because it looks like a load balancer: %s",
+                      r->refused, sign_texts[r->refused_sign]);
     pthread_mutex_unlock(&r->lock);
 }
 

@@ -8,7 +8,7 @@
 #include "protocol/backend_delivery.h"
 
 struct relay;
-struct member_problems;
+struct conditions;
 
 struct relay *relay_new(struct metrics *m);
 void relay_free(struct relay **r); /* NULL is fine */
@@ -17,7 +17,7 @@ void relay_exclude_proxies(struct relay *r, const struct network *networks, unsi
 /* This address requested /readyz. */
 void relay_note_health_check(struct relay *r, const char *address);
 /* Adds a problem for mailctl status if a client in relay.networks was recently refused as a load balancer. */
-void relay_problem(struct relay *r, struct member_problems *out);
+void relay_problem(struct relay *r, struct conditions *out);
 
 /* See struct backend_delivery_ops. */
 bool backend_relay_client(struct backend *b, const char *client);

@@ -3,6 +3,7 @@
 #include "node/operations/monitor/alert_format.h"
 #include "node/operations/monitor/alert_outage.h"
 #include "node/operations/monitor/alert_problems.h"
+#include "replication/condition.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>
@@ -18,6 +19,7 @@ enum { STEP_S = 5, NODES = 5, HOUR_S = 3600 };
 /* One node's view. */
 struct world {
     struct replication_status status;
+    struct conditions found[NODES];
     struct alert_ledger ledger;
     struct alert_observation seen;
     json_t *conditions;
@@ -31,6 +33,8 @@ static void state_set(struct world *w, unsigned node, const char *state)
     *m = (struct member_status){.role = 1, .reachable = strcmp(state, "unreachable") != 0};
     snprintf(m->name, sizeof m->name, "n%u", node);
     snprintf(m->state, sizeof m->state, "%s", state);
+    conditions_close(&w->found[node - 1]);
+    condition_add(&w->found[node - 1], condition_code_find(slice_str(state)), "%s", state);
 }
 
 static int worlds_new(void **state)
@@ -67,6 +71,8 @@ static int worlds_free(void **state)
         json_decref(w->seen.answers);
         json_decref(w->seen.channels);
         buf_close(&w->told);
+        for (unsigned i = 0; i < NODES; i++)
+            conditions_close(&w->found[i]);
     }
     mem_free(all);
     return 0;
@@ -110,8 +116,12 @@ static void pass(struct world *w, int seconds, const char *expected)
         alert_problems_begin(&p);
         if (w->lacks_backup)
             alert_problems_add_no_backup(&p);
+        struct conditions all = {};
         for (unsigned i = 0; i < NODES; i++)
-            problems_find_member(&w->status.members[i], alert_problems_add, &p);
+            conditions_append(&all, &w->found[i], w->status.members[i].name);
+        CONDITIONS_EACH(c, &all)
+            alert_problems_add(&p, c);
+        conditions_close(&all);
         alert_conditions_advance(w->conditions, &w->ledger, &w->seen);
         if (!w->follows)
             alert_incidents_decide(w->conditions, &w->ledger, &w->seen);
@@ -278,7 +288,8 @@ static void a_shared_problem_is_one_alert_and_outlasts_its_nodes(void **state)
 {
     struct world *w = *state;
     for (unsigned i = 1; i < 3; i++)
-        member_problems_add(&w->status.members[i].problems, "future-code", "it is odd: look");
+        condition_add_received(&w->found[i], SLICE_LITERAL("future-code"), SLICE_LITERAL(""),
+                               SLICE_LITERAL("it is odd: look"), 0);
     pass(w, 600, "WARNING: n2: it is odd\n");
     state_set(w, 2, "ok");
     spend(w, 3, "unreachable", 600, LOST);
@@ -288,7 +299,7 @@ static void a_shared_problem_is_one_alert_and_outlasts_its_nodes(void **state)
 static void a_probe_that_passes_nowhere_is_grave(void **state)
 {
     struct world *w = *state;
-    member_problems_add(&w->status.members[1].problems, PROBLEM_PROBE_FAILING, "the probe fails: no answer");
+    condition_add(&w->found[1], CONDITION_PROBE_FAILING, "the probe fails: no answer");
     w->probe_passes = true;
     pass(w, 600, "WARNING: n2: the probe fails\n");
     w->probe_passes = false;
@@ -372,7 +383,8 @@ static void a_fix_names_its_machine(void **state)
 static void texts_stay_text(void **state)
 {
     struct world *w = *state;
-    member_problems_add(&w->status.members[0].problems, "x", "<!channel> & [a](b)\r\nBcc \xff{{TIME(1)}}");
+    condition_add_received(&w->found[0], SLICE_LITERAL("x"), SLICE_LITERAL(""),
+                           SLICE_LITERAL("<!channel> & [a](b)\r\nBcc \xff{{TIME(1)}}"), 0);
     pass(w, 65, "WARNING: n1: <!channel> & [a](b)  Bcc ?{{TIME(1)}}\n");
     json_t *n = alert_notification(alert_ledger_get(&w->ledger, "incident", "x"), 2, "c", "h");
     assert_json(alert_format_slack(n), "{\"text\":\"[Merlion] WARNING: n1: &lt;!channel&gt; &amp; [a](b)");

@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "node/operations/monitor/job_report.h"
 #include "node/transport/outbound/queue/report_day.h"
+#include "tests/unit/node/support_conditions.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -40,8 +41,8 @@ static int run(struct background_job *job)
     while (p->blocks && !p->stops)
         usleep(1000);
     if (p->problem) {
-        member_problems_add(&job->problems, "first", "%s", p->problem);
-        member_problems_add(&job->problems, "second", "more");
+        condition_add(&job->conditions, CONDITION_DISK_FILLING, "%s", p->problem);
+        condition_add(&job->conditions, CONDITION_DISK_CORRUPT, "more");
     }
     job->waits_for = p->waits_for;
     return p->result < 0 ? err_set(&job->error, p->result, "no luck") : p->result;
@@ -98,9 +99,9 @@ static void polls(unsigned n)
 
 static void codes_expect(int64_t later_ms, const char *codes)
 {
-    struct member_problems found = {0};
+    struct conditions found = {0};
     job_report_problems(all, clock_steady_ms() + later_ms, &found);
-    assert_string_equal(found.codes, codes);
+    conditions_expect(&found, codes);
 }
 
 static void member_expect(size_t row, int64_t later_ms, const char *key, const char *value)
@@ -217,12 +218,12 @@ static void problems_last_until_the_next_run(void **state)
 {
     (void)state;
     struct spy p = {.problem = "100%s; wrong"};
-    struct member_problems found = {0};
+    struct conditions found = {0};
     start(&(struct background_row){"finds", 0, ON_MAIN_LOOP, 0, calls, .state = &p}, 1);
     polls(2);
     job_report_problems(all, clock_steady_ms(), &found);
-    assert_string_equal(found.codes, "first second");
-    assert_string_equal(found.texts, "100%s, wrong; more");
+    assert_string_equal(found.list[0].detail, "100%s; wrong");
+    conditions_expect(&found, "disk-filling disk-corrupt");
     p.problem = NULL;
     polls(1);
     codes_expect(0, "");

@@ -1,5 +1,6 @@
 /* Early warnings about the disk, in simulated time. */
 #include "node/operations/monitor/disk_watch.h"
+#include "tests/unit/node/support_conditions.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,9 +10,9 @@
 
 static void expect(struct disk_watch *w, unsigned minute, uint64_t corrupt, uint64_t free_bytes, const char *codes)
 {
-    struct member_problems found = {0};
+    struct conditions found = {0};
     disk_watch_tick(w, (int64_t)minute * 60000, corrupt, free_bytes, &found);
-    assert_string_equal(found.codes, codes);
+    conditions_expect(&found, codes);
 }
 
 static void corruption_is_reported_for_an_hour(void **state)

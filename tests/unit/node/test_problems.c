@@ -1,7 +1,7 @@
 /* What the status page says of each problem, and which command it shows. */
 #include "node/core/cluster/problems.h"
 
-#include "node/core/cluster/problem_table.h"
+#include "replication/condition.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -56,7 +56,9 @@ static void explained(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct problem_advice a;
-        bool shown = problem_explain("n2", rows[i].code, slice_str(rows[i].what), rows[i].led, &a);
+        bool shown = problem_explain(
+            &(struct condition){condition_code_find(slice_str(rows[i].code)), .subject = "n2", .detail = rows[i].what},
+            rows[i].led, &a);
         assert_int_equal(shown, rows[i].title != NULL);
         if (!shown)
             continue;
@@ -75,7 +77,7 @@ static void command_looks_and_fix_acts(void **state)
 {
     struct problem_advice a;
     (void)state;
-    problem_explain("n2", PROBLEM_DIRECTORY_HELD, SLICE_LITERAL("held"), true, &a);
+    problem_explain(&(struct condition){CONDITION_DIRECTORY_SYNC_HELD, .subject = "n2", .detail = "held"}, true, &a);
     assert_string_equal(a.command, "mailctl directory status");
     assert_string_equal(a.fix, "mailctl directory sync DOMAIN --allow-removals");
 }
@@ -84,16 +86,21 @@ static void command_looks_and_fix_acts(void **state)
 static void every_code_has_one_row_and_a_runbook(void **state)
 {
     (void)state;
-    for (const struct problem_kind *k = problem_kinds; k < problem_kinds + problem_kind_count; k++) {
-        assert_ptr_equal(problem_kind_find(k->code), k);
+    for (const struct condition_kind *k = condition_kinds; k < condition_kinds + CONDITION_CODES; k++) {
+        assert_int_equal(condition_code_find(slice_str(k->code)), k - condition_kinds);
         assert_true(k->runbook && strstr(k->runbook, ".md#"));
     }
 }
 
-static void collect(void *arg, const char *node, const char *code, struct slice what)
+static void collect(const struct replication_status *s, struct buf *out)
 {
-    assert_string_equal(code, "limits-differ");
-    buf_printf(arg, "%s: %.*s\n", node, (int)slice_find(what, ':'), (const char *)what.p);
+    struct conditions found = {};
+    problems_find_limits(s, &found);
+    CONDITIONS_EACH(c, &found) {
+        assert_int_equal(c->code, CONDITION_LIMITS_DIFFER);
+        buf_printf(out, "%s: %.*s\n", c->subject, (int)strcspn(c->detail, ":"), c->detail);
+    }
+    conditions_close(&found);
 }
 
 static void limits_that_differ(void **state)
@@ -105,11 +112,11 @@ static void limits_that_differ(void **state)
                                                {.name = "n1", .limits = limits},
                                                {.name = "n2", .limits = limits}}};
     struct buf found = {0};
-    problems_find_limits(&s, collect, &found);
+    collect(&s, &found);
     assert_int_equal(buf_len(&found), 0);
     s.members[2].limits = (struct member_limits){
         .known = true, .state_max_bytes = 1 << 20, .message_max_bytes = 10 << 20, .recipients_max = 100};
-    problems_find_limits(&s, collect, &found);
+    collect(&s, &found);
     buf_append_byte(&found, 0);
     assert_string_equal((const char *)buf_slice(&found).p,
                         "cluster: the limit state_max_mb differs between nodes (n1 none, n2 1)\n"

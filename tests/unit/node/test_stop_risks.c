@@ -1,6 +1,8 @@
 /* Whether a node can be stopped. */
 #include "node/core/cluster/stop_risks.h"
 
+#include "replication/condition.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +15,8 @@ enum { NODES_MAX = 5 };
 
 /* By default a voter in the state "ok". */
 struct node {
-    const char *zone, *state, *problem;
+    const char *zone, *state;
+    enum condition_code problem;
     bool standby, no_clients;
     uint32_t failed; /* self-tests */
     uint64_t missing, lost;
@@ -41,7 +44,8 @@ static void status_fill(struct replication_status *s, struct cluster_conditions 
         (void)snprintf(m->name, sizeof m->name, "n%u", s->n + 1);
         (void)snprintf(m->zone, sizeof m->zone, "%s", n->zone);
         (void)snprintf(m->state, sizeof m->state, "%s", n->state ? n->state : "ok");
-        (void)snprintf(m->problems.codes, sizeof m->problems.codes, "%s", n->problem ? n->problem : "");
+        condition_set_add(&m->has, condition_code_find(slice_str(m->state)));
+        condition_set_add(&m->has, n->problem);
     }
 }
 
@@ -59,8 +63,8 @@ static void risks_of_stopping_the_first(void **state)
         {"q", .nodes = {OK, OK, {"", .state = "draining"}}},
         {"q", .nodes = {OK, OK, {"", .state = "syncing"}}},
         {"q", .nodes = {OK, OK, {"", .state = "disk-full"}}},
-        {"q", .nodes = {OK, OK, {"", .state = "slow", .problem = PROBLEM_DISK_STALLED}}},
-        {"q", .nodes = {OK, OK, {"", .state = "ok", .problem = PROBLEM_TORN_LOG}}},
+        {"q", .nodes = {OK, OK, {"", .state = "slow", .problem = CONDITION_DISK_STALLED}}},
+        {"q", .nodes = {OK, OK, {"", .state = "ok", .problem = CONDITION_TORN_LOG}}},
         {"q", .nodes = {OK, OK, {"", .state = "no-answer"}, {"", .standby = true}}},
         {"", .nodes = {OK, OK, {"", .state = "slow"}}},
         {"", .nodes = {{"", .state = "unreachable"}, OK, OK}},

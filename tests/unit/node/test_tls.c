@@ -469,14 +469,14 @@ static void problems(void **state)
     struct tls_config own = {.data = folder, .host_name = "own.test"};
     const int64_t now = time(NULL), day = 86400;
     assert_int_equal(tls_new(&own, &t, &e), 0);
-    assert_string_equal(tls_problem(t, now, text, sizeof text), "certificate-self-signed");
+    assert_int_equal(tls_problem(t, now, text, sizeof text), CONDITION_CERTIFICATE_SELF_SIGNED);
     assert_non_null(strstr(text, "is self-signed, so mail clients do not trust it"));
     tls_given_set(t, &one, 1, refused);
-    assert_null(tls_problem(t, now, text, sizeof text));
+    assert_int_equal(tls_problem(t, now, text, sizeof text), CONDITION_OK);
     assert_string_equal(text, "");
     tls_problem(t, tls_not_after(t) - 13 * day, text, sizeof text);
     assert_non_null(strstr(text, "for a.test expires on 2"));
-    assert_string_equal(tls_problem(t, tls_not_after(t), text, sizeof text), "certificate-validity");
+    assert_int_equal(tls_problem(t, tls_not_after(t), text, sizeof text), CONDITION_CERTIFICATE_VALIDITY);
     assert_non_null(strstr(text, "for a.test expired on 2"));
     tls_problem(t, now - 3 * day, text, sizeof text);
     assert_non_null(strstr(text, "for a.test is not valid before 2"));

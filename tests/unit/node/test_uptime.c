@@ -6,6 +6,7 @@
 #include "node/operations/monitor/uptime_store.h"
 #include "tests/unit/support_dice.h"
 #include "tests/unit/support_folder.h"
+#include "tests/unit/node/support_conditions.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -209,8 +210,10 @@ static void test_state_of_a_sender(void **state)
     int64_t failing_ms = 0;
     (void)state;
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        const struct uptime_sender s = {!steps[i].rests, !steps[i].is_cut_off, false, steps[i].codes,
-                                        1000 * steps[i].delivered_s};
+        struct condition_set has = {};
+        for (struct slice codes = slice_str(steps[i].codes); codes.n > 0;)
+            condition_set_add(&has, condition_code_find(slice_word(&codes)));
+        const struct uptime_sender s = {!steps[i].rests, !steps[i].is_cut_off, false, has, 1000 * steps[i].delivered_s};
         assert_int_equal(uptime_outbound_judge(&s, 1000 * steps[i].now_s, &failing_ms), steps[i].expected);
     }
 }

@@ -5,8 +5,8 @@
 #include "base/domain_part.h"
 #include "base/hash.h"
 #include "base/log.h"
-#include "node/core/cluster/problems.h"
 #include "node/identity/directory/ldap/mapping.h"
+#include "replication/condition.h"
 #include "store/attributes.h"
 
 #include <ldap.h>
@@ -419,7 +419,7 @@ static void outage_test(struct ldap_service *s, struct outage *o)
         mem_free(l);
 }
 
-void ldap_service_tick(struct ldap_service *service, struct member_problems *out)
+void ldap_service_tick(struct ldap_service *service, struct conditions *out)
 {
     bool confirmed = false;
     pthread_mutex_lock(&service->lock);
@@ -430,8 +430,8 @@ void ldap_service_tick(struct ldap_service *service, struct member_problems *out
     }
     pthread_mutex_unlock(&service->lock);
     if (confirmed)
-        member_problems_add(out, PROBLEM_DIRECTORY_UNAVAILABLE,
-                            "it cannot check passwords with a directory: run mailctl directory test on that node");
+        condition_add(out, CONDITION_DIRECTORY_UNAVAILABLE,
+                      "it cannot check passwords with a directory: run mailctl directory test on that node");
 }
 
 uint64_t ldap_service_failing_account(struct ldap_service *service)

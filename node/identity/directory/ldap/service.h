@@ -13,7 +13,7 @@ void ldap_service_stop(struct ldap_service *service);
 void ldap_service_free(struct ldap_service **service);
 
 /* Main thread, several times a second. Tests the directories that have failed a login, and reports those that still fail. */
-void ldap_service_tick(struct ldap_service *service, struct member_problems *out);
+void ldap_service_tick(struct ldap_service *service, struct conditions *out);
 
 /* An account whose directory does not answer, or 0. Another node can test whether it fares better: the next tick looks the
  * account up. ldap_service_answered_ms has the steady time at which that last succeeded, or 0. */

@@ -5,10 +5,10 @@
 #include "base/mem.h"
 #include "io/dns.h"
 #include "io/loop.h"
-#include "node/core/cluster/problems.h"
 #include "node/identity/directory/oidc/authorization.h"
 #include "node/identity/directory/oidc/check.h"
 #include "node/identity/directory/oidc/probe.h"
+#include "replication/condition.h"
 #include "store/attribute_value.h"
 #include "store/attributes.h"
 
@@ -177,11 +177,11 @@ static void sweep(uv_timer_t *timer)
         scan_begin(s);
 }
 
-void oidc_service_problems(struct oidc_service *s, struct member_problems *out)
+void oidc_service_problems(struct oidc_service *s, struct conditions *out)
 {
     if (atomic_load(&s->has_problem))
-        member_problems_add(out, PROBLEM_OIDC,
-                            "requests to an OpenID provider fail: run mailctl oidc test on that node");
+        condition_add(out, CONDITION_OIDC_PROVIDER_FAILING,
+                      "requests to an OpenID provider fail: run mailctl oidc test on that node");
 }
 
 /* ---- checks ---- */

@@ -28,6 +28,6 @@ struct oidc_probe {
 void oidc_probe_run(struct oidc_service *service, struct oidc_probe *probe);
 
 /* Adds a problem while a provider fails. Any thread. */
-void oidc_service_problems(struct oidc_service *s, struct member_problems *out);
+void oidc_service_problems(struct oidc_service *s, struct conditions *out);
 
 #endif

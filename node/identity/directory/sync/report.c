@@ -1,9 +1,9 @@
 /* What the directory sync service tells: answers for mailctl, problems for mailctl status, and metrics. */
 #include "base/clock.h"
 #include "base/json.h"
-#include "node/core/cluster/problems.h"
 #include "node/identity/directory/sync/service_state.h"
 #include "protocol/admin/result.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -111,17 +111,17 @@ void sync_metrics_register(struct directory_sync *d, struct metrics *m)
 }
 
 /* The status page shows these texts, so they name no domain. */
-void directory_sync_problems(struct directory_sync *d, struct member_problems *problems)
+void directory_sync_problems(struct directory_sync *d, struct conditions *problems)
 {
     struct totals t = totals_get(d);
     if (t.stale)
-        member_problems_add(problems, PROBLEM_DIRECTORY_STALE,
-                            "the directory sync of %zu domain%s is stale: see mailctl directory status", t.stale,
-                            t.stale == 1 ? "" : "s");
+        condition_add(problems, CONDITION_DIRECTORY_SYNC_STALE,
+                      "the directory sync of %zu domain%s is stale: see mailctl directory status", t.stale,
+                      t.stale == 1 ? "" : "s");
     if (t.held)
-        member_problems_add(problems, PROBLEM_DIRECTORY_HELD,
-                            "the directory sync of %zu domain%s holds removals: see mailctl directory status", t.held,
-                            t.held == 1 ? "" : "s");
+        condition_add(problems, CONDITION_DIRECTORY_SYNC_HELD,
+                      "the directory sync of %zu domain%s holds removals: see mailctl directory status", t.held,
+                      t.held == 1 ? "" : "s");
 }
 
 /* ---- mailctl directory status ---- */

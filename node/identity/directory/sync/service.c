@@ -341,7 +341,7 @@ static int scheduler_run(struct background_job *job)
         jobs_start(d, running);
     failure_describe(d, &job->work_error);
     pthread_mutex_unlock(&d->lock);
-    directory_sync_problems(d, &job->problems);
+    directory_sync_problems(d, &job->conditions);
     return 0;
 }
 

@@ -1,9 +1,9 @@
 /* The thread, and a message's way through the steps. */
 #include "node/transport/inbound/checks/internal.h"
 
-#include "node/core/cluster/problems.h"
 #include "base/clock.h"
 #include "node/transport/inbound/checks/paired_rule.h"
+#include "replication/condition.h"
 
 enum { TICK_MS = 250, SILENT_RUNS = 10 };
 /* For the client's name. It decides nothing here, but filters hold it against mail when there is none. */
@@ -231,30 +231,31 @@ void checks_judged(struct checks *c, uint64_t account, const struct body_hash *h
         teacher_judged(c->teacher, account, hash, junk);
 }
 
-void checks_problem(const struct checks *c, struct member_problems *out)
+void checks_problem(const struct checks *c, struct conditions *out)
 {
     const struct breaker *silent = NULL;
     for (unsigned i = 0; i < c->milter_n && !silent; i++)
         silent = milter_is_silent(c->milters[i]) ? milter_breaker(c->milters[i]) : NULL;
     if (c->filter && filter_is_silent(c->filter))
-        member_problems_add(out, PROBLEM_FILTER, "the spam filter is not responding");
+        condition_add(out, CONDITION_FILTER_UNREACHABLE, "the spam filter is not responding");
     else if (c->teacher && teacher_is_silent(c->teacher))
-        member_problems_add(out, PROBLEM_FILTER_CONTROLLER, "the spam filter's controller is not responding");
+        condition_add(out, CONDITION_FILTER_CONTROLLER_UNREACHABLE, "the spam filter's controller is not responding");
     if (silent)
-        member_problems_add(out, PROBLEM_MILTER, "%s (%s)",
-                            !silent->gets_pattern    ? "a milter is not responding"
-                            : silent->misses_pattern ? "the virus scanner lets the EICAR test file pass"
-                                                     : "the virus scanner is not responding, or cannot scan",
-                            silent->address);
+        condition_add(out, CONDITION_MILTER_UNREACHABLE, "%s (%s)",
+                      !silent->gets_pattern    ? "a milter is not responding"
+                      : silent->misses_pattern ? "the virus scanner lets the EICAR test file pass"
+                                               : "the virus scanner is not responding, or cannot scan",
+                      silent->address);
     if (clock_steady_ms() < c->unscanned_until_ms)
-        member_problems_add(out, PROBLEM_SCANNER_LIMIT,
-                            "the virus scanner does not scan a message of %u MB, which is deferred",
-                            (unsigned)(c->unscanned_bytes >> 20) + 1);
+        condition_add(out, CONDITION_SCANNER_SIZE_LIMIT,
+                      "the virus scanner does not scan a message of %u MB, which is deferred",
+                      (unsigned)(c->unscanned_bytes >> 20) + 1);
     if (dns_resolvers_are_down()) /* the queue's lookups count too */
-        member_problems_add(out, PROBLEM_RESOLVER,
-                            "no DNS resolver answers: check [queue] resolvers in maild.conf, or /etc/resolv.conf");
+        condition_add(out, CONDITION_RESOLVER_UNAVAILABLE,
+                      "no DNS resolver answers: check [queue] resolvers in maild.conf, or /etc/resolv.conf");
     else if (lists_are_silent(c))
-        member_problems_add(out, PROBLEM_BLOCKLIST, "a DNS blocklist gives this node's resolver no valid response");
+        condition_add(out, CONDITION_BLOCKLIST_UNAVAILABLE,
+                      "a DNS blocklist gives this node's resolver no valid response");
 }
 
 static unsigned breakers_get(struct checks *c, enum filter_kind kind, struct breaker *out[MILTERS_MAX])

@@ -87,9 +87,9 @@ void checks_piece(struct check *k, struct bytes *octets);
 void checks_judged(struct checks *c, uint64_t account, const struct body_hash *hash, bool junk);
 /* "inet:127.0.0.1:7357 unix:/run/x.sock": 0, or ERR_INVALID. Pure. */
 int checks_milters_check(const char *milters);
-struct member_problems;
+struct conditions;
 /* Adds the most serious problem, if there is one, for mailctl status. Any thread. */
-void checks_problem(const struct checks *c, struct member_problems *out);
+void checks_problem(const struct checks *c, struct conditions *out);
 enum filter_kind { FILTERS_RSPAMD, FILTERS_MILTERS, FILTERS_SCANNERS /* the milters that mail waits for */ };
 /* Any thread. The first asks whether these filters answer. The second returns the steady time at which the slowest last did, or 0
  * if there is none. */

@@ -1,7 +1,6 @@
 #include "node/transport/outbound/queue/queue.h"
 
 #include "base/clock.h"
-#include "node/core/cluster/problems.h"
 #include "node/transport/outbound/queue/deliver/callout.h"
 #include "node/transport/outbound/queue/deliver/caps.h"
 #include "node/transport/outbound/queue/deliver/outages.h"
@@ -14,6 +13,7 @@
 #include "node/transport/outbound/queue/rotation.h"
 #include "node/transport/outbound/queue/void.h"
 #include "node/transport/outbound/queue/warnings.h"
+#include "replication/condition.h"
 
 enum {
     TICK_MS = 100,
@@ -231,12 +231,12 @@ void queue_undrain(struct queue *q)
     queue_wake(q);
 }
 
-void queue_problems(const struct queue *q, struct member_problems *out)
+void queue_problems(const struct queue *q, struct conditions *out)
 {
     outages_problems(q->dispatch.deliveries.outages, out);
     if (caps_hold_long(&q->ground))
-        member_problems_add(out, PROBLEM_OUTBOUND_LIMITED,
-                            "outbound mail is delayed by a rate limit: see queue.warmup, and rate= in queue.routes");
+        condition_add(out, CONDITION_OUTBOUND_RATE_LIMITED,
+                      "outbound mail is delayed by a rate limit: see queue.warmup, and rate= in queue.routes");
 }
 
 void queue_notices(const struct queue *q, json_t *notices)

@@ -102,7 +102,7 @@ int64_t queue_lifetime_ms(struct queue *q);
 /* ---- for the operator ---- */
 
 /* Adds what is wrong, for mailctl status. Any thread. */
-void queue_problems(const struct queue *q, struct member_problems *out);
+void queue_problems(const struct queue *q, struct conditions *out);
 /* Adds its notices for mailctl status to the object {code: text}. */
 void queue_notices(const struct queue *q, json_t *notices);
 /* When another server last accepted mail from this node, on the steady clock; 0: never. Any thread. */

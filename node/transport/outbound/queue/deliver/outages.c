@@ -2,11 +2,11 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
-#include "node/core/cluster/problems.h"
 #include "node/transport/outbound/queue/deliver/refusal.h"
 #include "node/transport/outbound/queue/deliver/rejections.h"
 #include "node/transport/outbound/queue/deliver/route_check.h"
 #include "node/transport/outbound/queue/plan/destination.h"
+#include "replication/condition.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -421,14 +421,15 @@ void outages_tick(struct outages *o)
     publish(o);
 }
 
-void outages_problems(struct outages *o, struct member_problems *out)
+void outages_problems(struct outages *o, struct conditions *out)
 {
-    static const char *const codes[OUTAGES] = {
-        PROBLEM_SMARTHOST_LOGIN,   PROBLEM_SMARTHOST,         PROBLEM_OLD_SERVER,     PROBLEM_OUTBOUND_BLOCKED,
-        PROBLEM_OUTBOUND_DEFERRED, PROBLEM_OUTBOUND_REJECTED, PROBLEM_PROVIDER_BLOCKS};
+    static const enum condition_code codes[OUTAGES] = {
+        CONDITION_SMARTHOST_LOGIN_REFUSED, CONDITION_SMARTHOST_UNAVAILABLE, CONDITION_OLD_SERVER_UNAVAILABLE,
+        CONDITION_OUTBOUND_BLOCKED,        CONDITION_OUTBOUND_DEFERRED,     CONDITION_OUTBOUND_REJECTED,
+        CONDITION_PROVIDER_BLOCKS_NODE};
     pthread_mutex_lock(&o->lock);
     for (unsigned i = 0; i < OUTAGES; i++)
-        member_problems_add(out, codes[i], "%s", o->texts[i]);
+        condition_add(out, codes[i], "%s", o->texts[i]);
     pthread_mutex_unlock(&o->lock);
 }
 
