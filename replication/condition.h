@@ -31,7 +31,10 @@ enum : uint8_t {
     TAKES_ALL = TAKES_DUTIES | TAKES_REPLICA,
 };
 
-/* A row of the table. The members after `runbook` may be nullptr. */
+/* Which item of the checklist, or which other command, shows a problem too. */
+enum condition_topic : uint8_t { TOPIC_NONE, TOPIC_FILTER, TOPIC_ALERTS, TOPIC_BACKUP, TOPIC_STORAGE };
+
+/* A row of the table. The members after `runbook` are optional, except for `says`. */
 struct condition_kind {
     const char *code;
     enum condition_severity severity;
@@ -42,6 +45,10 @@ struct condition_kind {
     const char *advice;  /* sentences, with commands between backquotes */
     const char *command; /* shows more. It never changes, since scripts run it; that of a new row must only look */
     const char *fix;     /* the command that repairs, with placeholders in capitals */
+    /* The detail names no user or address, so it takes the place of `says` in the title, which needs no password. */
+    bool is_public;
+    enum condition_topic topic;
+    const char *subjects; /* for a notice about addresses: the JSON field that lists them */
 };
 extern const struct condition_kind condition_kinds[CONDITION_CODES];
 
