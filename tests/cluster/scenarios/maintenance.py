@@ -42,6 +42,13 @@ def needrestart(t, machine):
     t.say("needrestart's restart waits for the turn")
 
 
+def cancelled(t, lan, machine):
+    machine.must("merlion-maintain --timeout 60 mailctl node turn cancel")
+    check(machine.works("merlion-setup --check; systemctl is-active haproxy keepalived"), "the node or its load balancer stays away")
+    lan.settle([machine])
+    t.say("a node returns although its turn was cancelled")
+
+
 def no_reboot(t, machine, other):
     """After work that has broken the configuration, or during which another node was taken away."""
     conf = "/etc/merlion/maild.conf"
@@ -96,6 +103,7 @@ def run(t):
             r = machines[0].run("merlion-maintain --timeout 40 sh -c 'exit 7'")
             check(r.returncode == 7, f"the command's status is lost: {r}")
             no_reboot(t, *machines[:2])
+        cancelled(t, lan, machines[0])
         all_at_once(t, lan, machines)
         wait_for(lambda: all(b["state"] == "works" for b in machines[0].ask("balancer status")["balancers"]), PATIENCE_S,
                  lambda: machines[0].ctl("balancer", "status"), 0.5)
