@@ -80,6 +80,7 @@ def regular(base: str) -> list[Step]:
         Step("format", "tests/format"),
         Step("links", "tests/links"),
         Step("backup-override", "tests/backup-override"),
+        Step("host-scripts", "tests/host-scripts"),
         Step("man-config", "tests/man-config"),
         Step("suite", "tests/suite/test_suite.py"),
         Step("build-asan", build("asan"), RELEASE),
