@@ -115,7 +115,7 @@ static int readiness_run(struct background_job *job)
     const bool could_send = n->could_send && !job->now.syncing && !job->now.stuck;
     const int serves =
         n->health.could_read << DUTY_READ | n->health.could_write << DUTY_WRITE | could_send << DUTY_OUTBOUND;
-    readiness_tick(n->readiness, (unsigned)serves, &job->conditions);
+    readiness_tick(n->readiness, (unsigned)serves, &n->has, &job->conditions);
     return 0;
 }
 

@@ -89,5 +89,6 @@ void node_problems_report(struct node *n, const struct replication_now *now)
         condition_add(&found, CONDITION_UPGRADE_WAITING, "%s", n->gate.waits);
     else
         conditions_find_all(n, now, &found);
+    n->has = conditions_set(&found);
     replication_report(n->services.replication, &found);
 }

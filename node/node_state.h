@@ -72,6 +72,7 @@ struct node {
     struct readiness *readiness;
     struct alerts *alerts;
     bool any_probe_passes;
+    struct condition_set has; /* what it has last reported */
     struct disk_watch disk_watch;
     struct disk_usage *disk_usage;
     struct ownership_watch ownership_watch;

@@ -61,6 +61,7 @@ struct readiness {
     int64_t sni_ms;            /* of its last test; 0: it is due */
     int64_t shared_failing_ms; /* since when shared_address_fault finds something; 0: it does not */
 
+    struct condition_set has;
     struct test_state tests[TESTS];
     struct test_backoff backoff;
     struct offers offers;                       /* as replication has them */
@@ -219,6 +220,10 @@ static int64_t trust_result(const struct readiness *r, const struct node_configs
 /* Returns when the test last passed. */
 static int64_t result_read(struct readiness *r, const struct node_configs *all, enum test test, struct fault *fault)
 {
+    if (tests_of_conditions() >> test & 1) {
+        condition_fault_add(fault, &r->has, test);
+        return clock_steady_ms();
+    }
     if (test == TEST_CERTIFICATE_TRUST)
         return trust_result(r, all, fault);
     if (is_of_self_test(test))
@@ -401,7 +406,7 @@ static void shared_address_watch(struct readiness *r, const struct node_configs 
         condition_add(out, CONDITION_SHARED_ADDRESS, "%s", fault);
 }
 
-void readiness_tick(struct readiness *r, unsigned serves, struct conditions *problems)
+void readiness_tick(struct readiness *r, unsigned serves, const struct condition_set *has, struct conditions *problems)
 {
     const struct config *c = r->host.config;
     struct node_configs all;
@@ -412,6 +417,7 @@ void readiness_tick(struct readiness *r, unsigned serves, struct conditions *pro
                                .balancers = balancers_hash(&checkers),
                                .account = ldap_service_failing_account(r->host.services->ldap),
                                .holds_address = shared_address_is_held(c)};
+    r->has = *has;
     if (config_file_poll(&r->file))
         config_publish(r);
     filter_notices_poll(r);

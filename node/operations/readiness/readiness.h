@@ -33,8 +33,9 @@ struct readiness *readiness_new(const struct readiness_host *host);
 void readiness_stop(struct readiness *r);  /* while the loop still runs; no tick may follow */
 void readiness_free(struct readiness **r); /* after it has ended */
 
-/* A few times a second, on a member. serves: a bit for each duty that only tests or slowness could keep the node from. */
-void readiness_tick(struct readiness *r, unsigned serves, struct conditions *problems);
+/* A few times a second, on a member. serves: a bit for each duty that only tests or slowness could keep the node from.
+ * has: its conditions, some of which count as failed tests. */
+void readiness_tick(struct readiness *r, unsigned serves, const struct condition_set *has, struct conditions *problems);
 /* Whether the node may open its listeners: it has compared itself with the voters that it reaches, itself included, or has waited
  * long enough for them. */
 bool readiness_has_compared(struct readiness *r, unsigned voters_reachable);

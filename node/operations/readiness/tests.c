@@ -1,5 +1,7 @@
 #include "node/operations/readiness/tests.h"
 
+#include "replication/condition.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -11,6 +13,23 @@ void fault_add(struct fault *f, unsigned duties, const char *format, ...)
         (void)vsnprintf(f->text, sizeof f->text, format, ap);
     va_end(ap);
     f->duties |= duties;
+}
+
+uint32_t tests_of_conditions(void)
+{
+    uint32_t tests = 0;
+    for (unsigned i = 0; i < CONDITION_CODES; i++)
+        tests |= condition_kinds[i].leaves ? 1U << condition_kinds[i].grade : 0;
+    return tests;
+}
+
+void condition_fault_add(struct fault *f, const struct condition_set *has, unsigned grade)
+{
+    for (unsigned i = 0; i < CONDITION_CODES; i++) {
+        const struct condition_kind *k = &condition_kinds[i];
+        if (k->leaves && k->grade == grade && condition_set_has(has, (enum condition_code)i))
+            fault_add(f, k->leaves, "it %s", k->says);
+    }
 }
 
 struct offer test_results_offer(const struct test_results *results, uint64_t member)

@@ -38,6 +38,11 @@ struct fault {
 /* Adds the duties. The first text stays. */
 __attribute__((format(printf, 3, 4))) void fault_add(struct fault *f, unsigned duties, const char *format, ...);
 
+/* A bit for each number that is the `grade` of a condition. */
+uint32_t tests_of_conditions(void);
+/* Adds the fault of a condition with that grade. */
+void condition_fault_add(struct fault *f, const struct condition_set *has, unsigned grade);
+
 /* What a node tells the others every second. */
 struct test_results {
     uint32_t serves;         /* duties that it could take, apart from these tests */
