@@ -332,9 +332,9 @@ static void status_foot(const json_t *data, struct buf *out)
         buf_append_str(out, "\n");
     json_array_foreach(problems, i, problem)
     {
-        const json_t *advice = json_array_get(json_object_get(data, "advice"), i);
-        const json_t *fix = json_array_get(json_object_get(data, "fixes"), i);
-        const json_t *runbook = json_array_get(json_object_get(data, "runbooks"), i);
+        const json_t *condition = json_array_get(json_object_get(data, "conditions"), i);
+        const json_t *advice = json_object_get(condition, "advice"), *fix = json_object_get(condition, "fix");
+        const json_t *runbook = json_object_get(condition, "runbook");
         buf_append_str(out, "! ");
         show_message(NULL, slice_str(json_string_value(problem) ? json_string_value(problem) : "?"), out);
         buf_append_byte(out, '\n');

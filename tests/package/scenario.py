@@ -319,7 +319,7 @@ def majority_lost(operator):
         if name == "mail2" and not operator.machines["mail2"].is_running():
             operator.machines["mail2"].boot()
         operator.do(operator.machines[name], command)
-    well(operator, ["! cluster: losing either of the two voters stops mail service: add a third node"])
+    well(operator, ["! cluster: losing either of the two voters stops mail service"])
 
 
 def nightly_backup(operator):

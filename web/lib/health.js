@@ -214,7 +214,7 @@ export function healthView(nodeActions = () => null, afterProblems = null, notic
   const quarantine = area(stack(), (/** @type {number} */ n) => n > 0 &&
     notice("neutral", `${count(n, "message is", "messages are")} in the quarantine of the outbound queue, to be released or canceled.`));
   const notices = area(stack(), (/** @type {Api.Row<"status", "notices">[]} */ list) => list.length > 0 &&
-    [h("h2", {}, "Notices"), list.map(({ code, text }) => notice("neutral", sentence(text), noticeLink(code)))]);
+    [h("h2", {}, "Notices"), list.map(({ code, text }) => notice("neutral", withCode(sentence(text)), noticeLink(code)))]);
   const nodes = nodeList(nodeActions);
   const traffic = trafficCharts();
   const details = stack(problems.element, afterProblems, quarantine.element, notices.element, h("h2", {}, "Mail"), traffic.element, h("h2", {}, "Nodes"), nodes.element);

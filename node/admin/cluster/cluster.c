@@ -1,27 +1,17 @@
-/* The cluster: init, join, members, status, verify. */
+/* The cluster: init, join, members, verify. */
 #include "base/clock.h"
 #include "node/core/cluster/setting.h"
 #include "node/admin/admin.h"
 #include "node/admin/cluster/balancer.h"
 #include "node/admin/cluster/invitation.h"
 #include "node/admin/cluster/settings.h"
-#include "node/admin/storage/storage.h"
-#include "node/transfer/backup/encryption.h"
-#include "node/transfer/backup/records.h"
-#include "node/core/cluster/notices.h"
-#include "node/core/cluster/forecast.h"
 #include "node/core/cluster/problems.h"
 #include "node/operations/balancers/ways.h"
-#include "node/operations/monitor/alerts.h"
-#include "node/operations/monitor/probe.h"
-#include "node/operations/readiness/readiness.h"
 #include "node/core/cluster/srs_setting.h"
 #include "node/core/cluster/stop_risks.h"
-#include "node/core/cluster/upgrade.h"
 #include "node/core/cluster/zones.h"
 #include "node/pairing/routes.h"
 #include "protocol/admin/result.h"
-#include "replication/health.h"
 #include "replication/keys.h"
 #include "store/command.pb-c.h"
 
@@ -223,134 +213,7 @@ static void cluster_renew(struct admin_call *c)
     admin_propose(c, &renew.command, is_removal(c) ? "name" : "renew", "see: mailctl status");
 }
 
-/* ---- status and verify ---- */
-
-static const char *role_name(int role)
-{
-    return role == 0 ? "standby" : role == 1 ? "voter" : role == 2 ? "spare" : "invited";
-}
-
-/* Null for a node that does not scrub, or did not answer. */
-static json_t *scrub_json(const struct member_status *m)
-{
-    const struct scrub_status *s = &m->scrub;
-    if (!s->enabled)
-        return json_null();
-    json_t *age = s->completed_ms <= 0
-                      ? json_null()
-                      : json_integer(m->clock_ms > s->completed_ms ? m->clock_ms - s->completed_ms : 0);
-    return json_pack("{s:I, s:I, s:o}", "checked", (json_int_t)s->checked, "total", (json_int_t)s->total, "age_ms",
-                     age);
-}
-
-static json_t *duties_json(const struct member_limits *l)
-{
-    if (!l->known)
-        return json_null();
-    return json_pack("{s:b, s:b, s:b}", "clients", !l->no_clients, "deliveries", !l->no_deliveries, "lead",
-                     !l->no_lead);
-}
-
-static json_t *serves_json(const struct cluster_conditions *conditions, unsigned index)
-{
-    const unsigned duties = serving_decide(conditions, index).duties;
-    return json_pack("{s:b, s:b, s:b}", "read", duties >> DUTY_READ & 1, "write", duties >> DUTY_WRITE & 1, "outbound",
-                     duties >> DUTY_OUTBOUND & 1);
-}
-
-static json_t *member_json(const struct replication_status *s, const struct member_status *m,
-                           const struct cluster_conditions *conditions)
-{
-    char id[21];
-    snprintf(id, sizeof id, "%llu", (unsigned long long)m->id);
-    bool known = problems_member_answers(m);
-    uint64_t lag = s->commit > m->applied ? s->commit - m->applied : 0;
-    json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:I, s:s, s:s, s:s}", "name", m->name, "id", id, "role",
-                            role_name(m->role), "state", problems_member_state(m), "leader", m->leader, "self", m->self,
-                            "term", (json_int_t)s->term, "version", m->version, "address", m->address, "zone", m->zone);
-    json_object_set_new(row, "applied", known ? json_integer((json_int_t)m->applied) : json_null());
-    json_object_set_new(row, "lag", known ? json_integer((json_int_t)lag) : json_null());
-    json_object_set_new(row, "missing", known ? json_integer((json_int_t)m->missing) : json_null());
-    json_object_set_new(row, "lost", known ? json_integer((json_int_t)m->lost) : json_null());
-    json_object_set_new(row, "uptime_ms", known ? json_integer(m->uptime_ms) : json_null());
-    json_object_set_new(row, "scrub", scrub_json(m));
-    json_object_set_new(row, "lag_ms", json_integer(m->lag_ms));
-    json_object_set_new(row, "lag_bytes", json_integer((json_int_t)m->lag_bytes));
-    json_object_set_new(row, "duties", duties_json(&m->limits));
-    json_object_set_new(row, "serves", known ? serves_json(conditions, (unsigned)(m - s->members)) : json_null());
-    return row;
-}
-
-/* All that is wrong, a line each: "n2: its clock is 75 s ahead …". A state is one word: what to do about it is beside it. */
-static void problem_add(json_t *arg, const struct condition *c)
-{
-    const char *node = c->subject, *code = c->code_text;
-    char text[1200];
-    struct problem_advice a;
-    snprintf(text, sizeof text, "%s: %s", node, c->detail);
-    json_array_append_new(json_object_get(arg, "problems"), json_string(text));
-    json_array_append_new(json_object_get(arg, "codes"), json_string(code));
-    problem_explain(c, json_object_get(arg, "led") != NULL, &a);
-    json_array_append_new(json_object_get(arg, "advice"), json_string(strchr(c->detail, ' ') ? "" : a.advice));
-    json_array_append_new(json_object_get(arg, "fixes"), json_string(a.fix));
-    json_array_append_new(json_object_get(arg, "runbooks"), json_string(a.runbook));
-}
-
-static void status_got(struct task *t)
-{
-    struct admin_call *c = container_of(t, struct admin_call, status.task);
-    struct replication_status *s = &c->status;
-    char id[17];
-    snprintf(id, sizeof id, "%016llx", (unsigned long long)s->cluster_id);
-    json_t *members = json_array(),
-           *wrong = json_pack("{s:[], s:[], s:[], s:[], s:[]}", "problems", "advice", "codes", "fixes", "runbooks");
-    const char *leader = NULL;
-    struct replication_health health;
-    struct cluster_conditions conditions;
-    replication_health(c->host->services->replication, &health);
-    forecast_conditions(s, &health.conditions, &conditions);
-    for (unsigned i = 0; i < s->n; i++) {
-        if (!member_row(&s->members[i]))
-            continue;
-        json_array_append_new(members, member_json(s, &s->members[i], &conditions));
-        if (s->members[i].id == s->leader)
-            leader = s->members[i].name;
-    }
-    if (leader)
-        json_object_set_new(wrong, "led", json_true());
-    problems_find(s, c->host->services);
-    CONDITIONS_EACH(one, s->conditions)
-        if (condition_kinds[one->code].severity >= SEVERITY_WARNING)
-            problem_add(wrong, one);
-    char upgrade[512];
-    upgrade_tell(s, upgrade, sizeof upgrade);
-    json_t *data = json_pack("{s:s, s:I, s:I, s:I, s:s?, s:o, s:O, s:O, s:s}", "cluster", id, "term",
-                             (json_int_t)s->term, "commit", (json_int_t)s->commit, "format", (json_int_t)s->format,
-                             "leader", leader, "members", members, "problems", json_object_get(wrong, "problems"),
-                             "advice", json_object_get(wrong, "advice"), "upgrade", upgrade);
-    json_object_del(wrong, "led");
-    json_object_update(data, wrong);
-    json_object_set_new(data, "reconfiguring", json_boolean(s->reconfiguring));
-    json_object_set_new(data, "read_only", json_boolean(services_read_only(c->host->services) != READ_ONLY_OFF));
-    backup_summary_add(c->host->services, data);
-    json_object_set_new(data, "storage", admin_storage_summary(c->host->services));
-    json_object_set_new(data, "zones", zones_json(c->host->services->replication));
-    if (strcmp(c->request.verb->name, "status") == 0) {
-        json_t *notices = alerts_notices(c->host->alerts);
-        json_array_append_new(notices, probe_notice(c->host->probe));
-        readiness_notices(c->host->readiness, notices);
-        ways_notices(c->host->services->ways, notices);
-        plain_backups_notices(c->host->services, notices);
-        notices_add(s, c->host->services->store, notices, data);
-    }
-    admin_ok(c, data);
-    json_decref(wrong);
-}
-
-static void status_synced(struct admin_call *c)
-{
-    admin_status(c, false, 1000, status_got);
-}
+/* ---- verify ---- */
 
 static void verify_got(struct task *t)
 {
@@ -602,22 +465,6 @@ static void member_role(struct admin_call *c)
 // clang-format off
 
 #define INVITATION_RESULT "{name, address, token, command, notes:[string]}"
-#define MEMBER_COLUMNS \
-    {{"name", "NODE", ADMIN_TEXT}, {"role", "ROLE", ADMIN_TEXT}, {"state", "STATE", ADMIN_TEXT}, \
-     {"term", "TERM", ADMIN_NUMBER}, {"applied", "APPLIED", ADMIN_NUMBER}, {"lag", "LAG", ADMIN_NUMBER}, \
-     {"missing", "MISSING", ADMIN_NUMBER}, {"lost", "LOST", ADMIN_NUMBER}, {"version", "VERSION", ADMIN_TEXT}, \
-     {"uptime_ms", "UPTIME", ADMIN_DURATION}}
-#define STATUS_FIELDS \
-    "cluster, term:int, commit:int, format:int, leader:string|null, members:[{name, id, role, state, " \
-    "leader:bool, self:bool, term:int, version, address, zone, applied:int|null, lag:int|null, " \
-    "missing:int|null, lost:int|null, uptime_ms:int|null, scrub:{checked:int, total:int, " \
-    "age_ms:int|null}|null, lag_ms:int, lag_bytes:int, duties:{clients:bool, deliveries:bool, lead:bool}|null, " \
-    "serves:{read:bool, write:bool, outbound:bool}|null}], " \
-    "problems:[string], advice:[string], codes:[string], fixes:[string], runbooks:[string], " \
-    "upgrade, zones:{count:int, required:int, away:bool, " \
-    "degraded:bool, one_zone:{messages:int, bytes:int, age_ms:int, since_ms:int|null, at_least:bool}}, " \
-    "reconfiguring:bool, backup_age_ms:int|null, drill_age_ms:int|null, drill_error:string|null, backup_damage:string|null, " \
-    "read_only:bool, storage:{enabled:bool, endpoint, region, bucket}|null"
 
 /* Result: {cluster, name}. */
 ADMIN_OPERATION(cluster_init, 10, cluster_init,
@@ -669,52 +516,6 @@ ADMIN_OPERATION(cluster_renew, 30, cluster_renew,
             "certificate stays valid until it has renewed.\n",
     .route = {"POST", "/cluster/renew", "{}"},
     .access = {.flags = RULE_SENSITIVE})
-
-ADMIN_OPERATION(status, 40, status_synced,
-    .name = "status",
-    .barrier = BARRIER_IF_POSSIBLE,
-    .looks = true,
-    .summary = "Show cluster health: leader, quorum, nodes and problems",
-    .about = "  NODE     the leader is marked with *, this node with @\n"
-             "  ROLE     `voter`, `standby` (replicates and serves clients, but does not vote), `spare` or `invited`\n"
-             "  STATE    `ok`, or why the node is not; `starting` until it listens for clients\n"
-             "  LAG      replication lag: log entries that the node has yet to apply\n"
-             "  MISSING  message bodies that the node has yet to fetch\n"
-             "  LOST     missing bodies that no reachable node has; those messages cannot be read. A node that is "
-             "down may have them, so bring it back. Otherwise `mailctl backup restore` repairs them from a backup\n\n"
-             "Below the table are the nodes that are more than 1.5 s behind, in time and bytes, and the duties that nodes "
-             "are relieved of. A distant standby is not waited for: its row is its last answer.\n\n"
-             "Problems follow, one per line: unreachable or slow nodes and links, mail that is in one zone only, "
-             "clock skew, blocked ports, "
-             "expiring certificates, diverged replicas, limits that differ between nodes (`state_max_mb`, "
-             "`message_size_mb`, `recipients`), or only a single copy of the mail after a recovery or restore.\n\n"
-             "The exit status is 1 if there are problems, and 4 if there is no leader, as during a failover or after "
-             "quorum loss. The ages of the last successful backup and restore drill are shown too, and notices, such as "
-             "one about nodes without a spam filter. These do not affect the exit status.",
-    .manual = "guide/monitoring.md",
-    .examples = "mailctl status\nmailctl status --watch\nmailctl status --json\n",
-    .rows = "members",
-    .columns = MEMBER_COLUMNS,
-    .route = {"GET", "/cluster", "{" STATUS_FIELDS ", notices:[{code, nodes:[string], aliases?:[string], text}]}"},
-    .access = {.roles = AUDITOR})
-
-ADMIN_OPERATION(node_list, 80, status_synced,
-    .name = "node list",
-    .barrier = BARRIER_IF_POSSIBLE,
-    .looks = true,
-    .summary = "List the nodes with their addresses",
-    .about = "Like `mailctl status`, but shows each node's ID, zone and peer address.",
-    .examples = "mailctl node list\n",
-    .rows = "members",
-    .columns = {{"name", "NODE", ADMIN_TEXT},
-                {"id", "ID", ADMIN_TEXT},
-                {"role", "ROLE", ADMIN_TEXT},
-                {"state", "STATE", ADMIN_TEXT},
-                {"zone", "ZONE", ADMIN_TEXT},
-                {"address", "ADDRESS", ADMIN_TEXT},
-                {"version", "VERSION", ADMIN_TEXT}},
-    .route = {"GET", "/members", "{" STATUS_FIELDS "}"},
-    .access = {.roles = AUDITOR})
 
 ADMIN_OPERATION(node_add, 90, member_add,
     .name = "node add",

@@ -190,12 +190,13 @@ static int status_work(struct storage_command *c, struct err_detail *e)
 
 static void problem_add(json_t *problems, const struct condition *c)
 {
-    struct problem_advice advice;
-    if (!slice_istarts(slice_str(c->code_text), SLICE_LITERAL("storage-")))
+    if (condition_kinds[c->code].topic != TOPIC_STORAGE)
         return;
-    problem_explain(c, true, &advice);
-    json_array_append_new(problems, json_pack("{s:s, s:s, s:o, s:s}", "node", c->subject, "code", c->code_text, "text",
-                                              admin_text(slice_str(c->detail)), "advice", advice.advice));
+    json_t *shown = problem_json(c, true);
+    json_array_append_new(problems, json_pack("{s:s, s:s, s:s, s:s}", "node", json_get_text(shown, "subject"), "code",
+                                              c->code_text, "text", json_get_text(shown, "detail"), "advice",
+                                              json_get_text(shown, "advice")));
+    json_decref(shown);
 }
 
 static void nodes_answered(struct task *task)

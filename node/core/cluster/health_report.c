@@ -1,10 +1,9 @@
 #include "node/core/cluster/health_report.h"
 
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_string.h"
+#include "base/text.h"
 #include "node/core/cluster/notices.h"
-#include "node/core/cluster/problems.h"
-#include "replication/condition.h"
 #include "store/queue.h"
 
 #include <stdlib.h>
@@ -19,83 +18,75 @@ struct health_report {
     int64_t made_ms; /* steady clock; 0: never */
     json_t *data;
     struct conditions conditions;
-    unsigned counts[CONDITION_CODES]; /* of the problems in `data` */
+    unsigned counts[CONDITION_CODES]; /* when `data` was made */
 };
-
-static json_t *number(uint64_t n)
-{
-    return json_integer((json_int_t)n);
-}
 
 static json_t *member_json(const struct replication_status *s, const struct member_status *m)
 {
-    static const char *const roles[] = {"standby", "voter", "spare"};
     const struct member_load *l = &m->load;
-    bool known = problems_member_answers(m);
+    const bool answers = problems_member_answers(m);
     json_t *row =
-        json_pack("{s:s, s:s, s:s, s:b, s:b}", "name", m->name, "role", m->role < 0 ? "invited" : roles[m->role],
-                  "state", problems_member_state(m), "leads", m->id == s->leader, "answers", known);
-    json_object_update_new(row, json_pack("{s:s, s:I, s:I}", "zone", m->zone, "lag_ms", (json_int_t)m->lag_ms,
-                                          "lag_bytes", (json_int_t)m->lag_bytes));
-    if (!known)
-        return row;
-    json_object_set_new(row, "serves_clients", json_boolean(!m->limits.no_clients));
-    json_object_set_new(row, "version", json_string(m->version));
-    json_object_set_new(row, "behind", number(s->commit > m->applied ? s->commit - m->applied : 0));
-    json_object_set_new(row, "missing", number(m->missing));
-    json_object_set_new(row, "uptime_s", json_integer(m->uptime_ms / 1000));
-    json_object_set_new(row, "connections", number(l->connections));
-    json_object_set_new(row, "taken", number(l->taken));
-    json_object_set_new(row, "sent", number(l->sent));
-    json_object_set_new(row, "disk_free", number(l->disk_free));
-    json_object_set_new(row, "disk_size", number(l->disk_size));
+        json_pack("{s:s, s:s, s:s, s:b, s:b, s:s, s:I, s:I}", "name", m->name, "role", problems_member_role(m), "state",
+                  problems_member_state(m), "leads", m->id == s->leader, "answers", answers, "zone", m->zone, "lag_ms",
+                  (json_int_t)m->lag_ms, "lag_bytes", (json_int_t)m->lag_bytes);
+    if (answers)
+        json_object_update_new(
+            row, json_pack("{s:b, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "serves_clients",
+                           !m->limits.no_clients, "version", m->version, "behind",
+                           (json_int_t)(s->commit > m->applied ? s->commit - m->applied : 0), "missing",
+                           (json_int_t)m->missing, "uptime_s", (json_int_t)(m->uptime_ms / 1000), "connections",
+                           (json_int_t)l->connections, "taken", (json_int_t)l->taken, "sent", (json_int_t)l->sent,
+                           "disk_free", (json_int_t)l->disk_free, "disk_size", (json_int_t)l->disk_size));
     return row;
 }
 
-static void problem_add(struct health_report *r, const struct condition *c)
+/* Whether the subjects are exactly the nodes that answer, and several. */
+static bool is_every_node(const struct replication_status *s, const json_t *subjects)
 {
-    const char *node = c->subject, *code = c->code_text;
-    json_t *root = r->data;
-    struct problem_advice a;
-    r->counts[c->code]++;
-    bool is_outage = c->code == CONDITION_PROBE_FAILING && !*r->source.probe_passes;
-    if (problem_explain(c, json_object_get(root, "leader") != NULL, &a))
-        json_array_append_new(json_object_get(root, "problems"),
-                              json_pack("{s:s, s:[s], s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "node", node, "nodes",
-                                        node, "code", code, "title", a.title, "advice", a.advice, "command", a.command,
-                                        "fix", a.fix, "runbook", a.runbook, "anywhere", a.here, "grave",
-                                        a.grave || is_outage));
+    size_t answering = 0, named = 0;
+    for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
+        if (!m->name[0] || !problems_member_answers(m))
+            continue;
+        answering++;
+        for (size_t i = 0; i < json_array_size(subjects); i++)
+            named += strcmp(json_string_value(json_array_get(subjects, i)), m->name) == 0;
+    }
+    return answering > 1 && named == answering && named == json_array_size(subjects);
 }
 
-static const char *title_without_node(const json_t *problem)
+/* It leaves out the detail. */
+static json_t *problem_row(const struct condition *c, const json_t *shown, json_t *nodes, bool probe_passes)
 {
-    const char *title = json_get_string(problem, "title");
-    return title + strnlen(title, strlen(json_get_string(problem, "node")));
+    const char *fix = json_get_text(shown, "fix"), *command = json_get_text(shown, "command");
+    const bool is_grave =
+        json_member_is(shown, "severity", "critical") || (c->code == CONDITION_PROBE_FAILING && !probe_passes);
+    return json_pack("{s:O, s:O, s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "node", json_array_get(nodes, 0), "nodes",
+                     nodes, "code", json_get_text(shown, "code"), "title", json_get_text(shown, "title"), "advice",
+                     json_get_text(shown, "advice"), "command", command, "fix", fix, "runbook",
+                     json_get_text(shown, "runbook"), "anywhere",
+                     slice_starts(slice_str(fix[0] ? fix : command), SLICE_LITERAL("mailctl ")), "grave", is_grave);
 }
 
-static bool is_same_problem(const json_t *a, const json_t *b)
+json_t *health_report_problems(const struct replication_status *s, bool probe_passes)
 {
-    return strcmp(json_get_string(a, "code"), json_get_string(b, "code")) == 0 &&
-           strcmp(json_get_string(a, "advice"), json_get_string(b, "advice")) == 0 &&
-           strcmp(title_without_node(a), title_without_node(b)) == 0;
-}
-
-void health_report_group(json_t *problems, size_t node_n)
-{
-    for (size_t i = 0; node_n > 1 && i < json_array_size(problems); i++) {
-        json_t *first = json_array_get(problems, i), *nodes = json_array();
-        for (size_t k = i; k < json_array_size(problems); k++)
-            if (is_same_problem(first, json_array_get(problems, k)))
-                json_array_append(nodes, json_object_get(json_array_get(problems, k), "node"));
-        if (json_array_size(nodes) == node_n) {
-            for (size_t k = json_array_size(problems) - 1; k > i; k--)
-                if (is_same_problem(first, json_array_get(problems, k)))
-                    json_array_remove(problems, k);
-            json_object_set(first, "nodes", nodes);
-            json_object_set_new(first, "title", json_sprintf("Every node%s", title_without_node(first)));
-        }
+    json_t *problems = json_array();
+    CONDITIONS_EACH(c, s->conditions) {
+        bool is_first;
+        if (!problem_is_shown(c))
+            continue;
+        json_t *nodes = problem_subjects(s->conditions, c, condition_kinds[c->code].is_public, &is_first);
+        struct condition one = *c;
+        const bool is_shared = is_every_node(s, nodes);
+        one.subject = is_shared ? "Every node" : c->subject;
+        json_t *shown = problem_json(&one, s->leader != 0);
+        if (!is_shared && json_array_clear(nodes) == 0)
+            json_array_append(nodes, json_object_get(shown, "subject"));
+        if (!is_shared || is_first)
+            json_array_append_new(problems, problem_row(c, shown, nodes, probe_passes));
+        json_decref(shown);
         json_decref(nodes);
     }
+    return problems;
 }
 
 static int by_name(const void *a, const void *b)
@@ -107,23 +98,19 @@ static void members_write(struct health_report *r, json_t *root)
 {
     struct replication_status *s = &r->status;
     json_t *members = json_array();
-    size_t answering = 0;
     qsort(s->members, s->n, sizeof s->members[0], by_name); /* whichever node is asked */
     for (unsigned i = 0; i < s->n; i++) {
         if (!s->members[i].name[0]) /* removed a moment ago */
             continue;
         json_array_append_new(members, member_json(s, &s->members[i]));
-        answering += problems_member_answers(&s->members[i]);
         if (s->members[i].id == s->leader)
             json_object_set_new(root, "leader", json_string(s->members[i].name));
     }
     json_object_set_new(root, "members", members);
-    json_object_set_new(root, "problems", json_array());
     problems_find(s, r->source.services);
-    CONDITIONS_EACH(c, &r->conditions)
-        if (condition_kinds[c->code].severity >= SEVERITY_WARNING)
-            problem_add(r, c);
-    health_report_group(json_object_get(root, "problems"), answering);
+    CONDITIONS_EACH(c, s->conditions)
+        r->counts[c->code]++;
+    json_object_set_new(root, "problems", health_report_problems(s, *r->source.probe_passes));
 }
 
 static void mail_write(struct health_report *r, json_t *root)
@@ -137,7 +124,7 @@ static void mail_write(struct health_report *r, json_t *root)
     store_view_close(&v);
     store_stats(r->source.services->store, &stats);
     int64_t age = t.oldest_ms ? (replication_trusted_ms(r->source.services->replication) - t.oldest_ms) / 1000 : 0;
-    json_object_set_new(root, "messages", number(stats.messages));
+    json_object_set_new(root, "messages", json_integer((json_int_t)stats.messages));
     json_object_set_new(root, "queue",
                         json_pack("{s:I, s:I, s:I, s:I}", "messages", (json_int_t)t.items, "quarantined",
                                   (json_int_t)notices_quarantined(r->source.services->store), "held",

@@ -36,8 +36,7 @@ void health_report_metrics(struct health_report *r, struct metrics *m);
 /* After the loop has ended. */
 void health_report_free(struct health_report **r);
 
-/* Replaces the problems that all of `node_n` nodes share with one entry each. A problem is an object with "node", "nodes", "code",
- * "title" and "advice", whose title begins with the node's name. */
-void health_report_group(json_t *problems, size_t node_n);
+/* A new array for `problems` in the report, from s->conditions. What all nodes that answer share is one element. Pure. */
+json_t *health_report_problems(const struct replication_status *s, bool probe_passes);
 
 #endif

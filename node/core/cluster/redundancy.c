@@ -1,7 +1,6 @@
 #include "node/core/cluster/redundancy.h"
 
 #include "node/core/cluster/setting.h"
-#include "replication/condition.h"
 #include "replication/joining.h"
 
 enum { VOTER = 1, STANDBY = 0 };
@@ -31,7 +30,7 @@ static bool is_candidate(struct store_view *v, const struct member_status *m)
 
 static bool has_caught_up(const struct member_status *m)
 {
-    return m->role == STANDBY && strcmp(m->state, "ok") == 0 && m->missing == m->lost && m->lag_ms == 0;
+    return m->role == STANDBY && condition_set_has(&m->has, CONDITION_OK) && m->missing == m->lost && m->lag_ms == 0;
 }
 
 static bool has_expired(struct store_view *v, const struct member_status *m, int64_t now_ms)
@@ -40,46 +39,32 @@ static bool has_expired(struct store_view *v, const struct member_status *m, int
     return store_member_get(v, m->id, &record) == 0 && record.instance == 0 && record.invited_until_ms <= now_ms;
 }
 
-static const char *delay_text(const struct member_status *m, bool expired)
+void redundancy_problems_find(const struct replication_status *s, struct replication *r, struct store_view *v,
+                              struct conditions *out)
 {
-    if (expired)
-        return "its invitation has expired, so the cluster lacks a voter: run mailctl node add again and join the "
-               "node, or remove it with mailctl node remove";
-    if (m->role < 0)
-        return "it is invited and has not joined, so the cluster lacks a voter: run merlion-setup --join --inherit on "
-               "it, and check that the other nodes reach its address";
-    return "it has not caught up yet, so the cluster lacks a voter: follow its progress with mailctl status --watch";
-}
-
-void redundancy_problems_find(const struct replication_status *s, struct services *services, struct conditions *out)
-{
-    struct store_view *v;
     unsigned voters = 0;
     unsigned ready = 0; /* standbys that are promoted as soon as a voter is wanted */
     unsigned awaited = 0;
-    if (store_view_open(services->store, &v))
-        return;
     for (unsigned i = 0; i < s->n; i++) {
         voters += s->members[i].role == VOTER;
         ready += is_candidate(v, &s->members[i]) && has_caught_up(&s->members[i]);
     }
-    bool too_few = voters + ready < replication_voters_wanted(services->replication);
+    bool too_few = voters + ready < replication_voters_wanted(r);
     bool has_shrunk = has_lost_member(s, setting_get_number(v, "member.last", UINT64_MAX));
     for (unsigned i = 0; too_few && i < s->n; i++) {
         const struct member_status *m = &s->members[i];
         if (!is_candidate(v, m) || has_caught_up(m))
             continue;
-        bool expired = has_expired(v, m, replication_time_ms(services->replication));
+        bool expired = has_expired(v, m, replication_time_ms(r));
         if (has_shrunk || expired)
-            condition_add_for(out, CONDITION_VOTER_MISSING, m->name, "%s", delay_text(m, expired));
+            condition_add_for(out, CONDITION_VOTER_MISSING, m->name, "%s, so the cluster lacks a voter",
+                              expired       ? "its invitation has expired"
+                              : m->role < 0 ? "it is invited and has not joined"
+                                            : "it has not caught up yet");
         awaited++;
     }
-    store_view_close(&v);
     if (voters == 2 && ready == 0)
-        condition_add_for(out, CONDITION_TWO_VOTERS, "cluster",
-                          "losing either of the two voters stops mail service: add a third node");
+        condition_add_for(out, CONDITION_TWO_VOTERS, "cluster", "losing either of the two voters stops mail service");
     if (voters > 2 && too_few && has_shrunk && awaited == 0)
-        condition_add_for(out, CONDITION_VOTER_MISSING, "cluster",
-                          "a removed voter has not been replaced: add a node, or lower voters in [peer] of each "
-                          "maild.conf");
+        condition_add_for(out, CONDITION_VOTER_MISSING, "cluster", "a removed voter has not been replaced");
 }

@@ -3,12 +3,9 @@
 #include "base/utc.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/settings/settings.h"
-#include "replication/condition.h"
 #include "replication/health.h"
 #include "replication/zone_set.h"
 #include "store/safe_defaults.h"
-
-#include <stdio.h>
 
 static struct lag exposure(const struct replication_health *h)
 {
@@ -34,41 +31,26 @@ json_t *zones_json(struct replication *r)
 
 /* ---- problems ---- */
 
-static void exposure_tell(struct replication *r, const struct lag *lag, struct conditions *out)
-{
-    char since[UTC_TEXT_SIZE];
-    char text[400];
-    utc_text(since_ms(r, lag), UTC_MINUTE, since);
-    (void)snprintf(text, sizeof text,
-                   "%s%llu acknowledged message%s (%.1f MiB) %s in one zone only, since %s: losing that zone now loses "
-                   "this mail. Bring the other zone's nodes or the link to them back",
-                   lag->at_least ? "at least " : "", (unsigned long long)lag->messages, lag->messages == 1 ? "" : "s",
-                   (double)lag->bytes / (1 << 20), lag->messages == 1 ? "is" : "are", since);
-    condition_add_for(out, CONDITION_MAIL_IN_ONE_ZONE, "cluster", "%s", text);
-}
-
 void zones_problems_find(struct replication *r, struct conditions *out)
 {
     struct replication_health h;
+    char since[UTC_TEXT_SIZE];
     replication_health(r, &h);
-    const char *remedy = h.zones < 2 ? "add a node in another zone, or check [node] zone in each maild.conf"
-                                     : "bring the other zone back";
-    char text[320];
+    const struct lag lag = exposure(&h);
     if (h.zone_degraded)
-        (void)snprintf(text, sizeof text,
-                       "writes are acknowledged in one zone, as acknowledge.degrade_after_s allows: %s. Two zones are "
-                       "required again once it has caught up",
-                       remedy);
-    else
-        (void)snprintf(text, sizeof text,
-                       "new mail and changes are refused, because no second zone can store them: %s, or accept the "
-                       "risk with mailctl settings set acknowledge.zones 1",
-                       remedy);
-    if (h.zone_degraded || h.zone_away)
-        condition_add_for(out, h.zone_degraded ? CONDITION_ACKNOWLEDGEMENT_DEGRADED : CONDITION_SECOND_ZONE_AWAY,
-                          "cluster", "%s", text);
-    if (exposure(&h).ms >= ONE_ZONE_NOTICE_MS)
-        exposure_tell(r, &h.one_zone, out);
+        condition_add_for(out, CONDITION_ACKNOWLEDGEMENT_DEGRADED, "cluster",
+                          "writes are acknowledged in one zone, as acknowledge.degrade_after_s allows");
+    else if (h.zone_away)
+        condition_add_for(out, CONDITION_SECOND_ZONE_AWAY, "cluster",
+                          "new mail and changes are refused, because no second zone can store them");
+    if (lag.ms < ONE_ZONE_NOTICE_MS)
+        return;
+    utc_text(since_ms(r, &lag), UTC_MINUTE, since);
+    condition_add_for(out, CONDITION_MAIL_IN_ONE_ZONE, "cluster",
+                      "%s%llu acknowledged message%s (%.1f MiB) %s in one zone only, since %s",
+                      lag.at_least ? "at least " : "", (unsigned long long)lag.messages, lag.messages == 1 ? "" : "s",
+                      (double)lag.bytes / (1 << 20), lag.messages == 1 ? "is" : "are", since);
+    out->list[out->n - 1].since_ms = since_ms(r, &lag);
 }
 
 /* ---- settings ---- */

@@ -4,8 +4,6 @@
 
 #include "node/core/cluster/problems.h"
 
-#include <jansson.h>
-
 json_t *zones_json(struct replication *r); /* `zones` in the result of status */
 void zones_problems_find(struct replication *r, struct conditions *out);
 

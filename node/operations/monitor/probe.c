@@ -413,7 +413,7 @@ bool probe_sees_service(const struct probe *p)
     return !is_hearsay && (probe_works(p) || (p->plan.enabled && p->ended > 0 && !p->counted.cut_off));
 }
 
-json_t *probe_notice(const struct probe *p)
+void probe_conditions(const struct probe *p, struct conditions *out)
 {
     struct buf names = {0};
     const char *reason = NULL;
@@ -423,14 +423,10 @@ json_t *probe_notice(const struct probe *p)
         buf_printf(&names, "%s%s", reason ? ", " : "", probe_protocol_name(i));
         reason = reason ? reason : p->last.sample.results[i].reason;
     }
-    if (!reason)
-        return NULL;
-    json_t *text =
-        json_sprintf("the probe has never passed for %.*s (%s). Until it does, outages there go unnoticed. See "
-                     "mailctl probe",
-                     (int)buf_len(&names), (const char *)buf_slice(&names).p, reason);
+    if (reason)
+        condition_add_for(out, CONDITION_PROBE_NEVER_PASSED, "cluster", "the probe has never passed for %.*s (%s)",
+                          (int)buf_len(&names), (const char *)buf_slice(&names).p, reason);
     buf_close(&names);
-    return json_pack("{s:s, s:[], s:o}", "code", "probe-never-passed", "nodes", "text", text);
 }
 
 void probe_replicate(struct probe *p)

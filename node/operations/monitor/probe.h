@@ -60,8 +60,8 @@ bool probe_works(const struct probe *p);
 bool probe_is_witness(const struct probe *p);
 /* Did that round show that mail can be sent, received and read, as far as those checks have ever passed? */
 bool probe_sees_service(const struct probe *p);
-/* For mailctl status: the checks that have never passed, or NULL. A new reference. */
-struct json_t *probe_notice(const struct probe *p);
+/* For mailctl status: adds a notice about the checks that have never passed. */
+void probe_conditions(const struct probe *p, struct conditions *out);
 /* Stores which checks have passed. Blocks: not on the main thread. */
 void probe_replicate(struct probe *p);
 

@@ -69,17 +69,13 @@ int plain_backups_run(struct background_job *job)
     return 0;
 }
 
-void plain_backups_notices(const struct services *s, json_t *notices)
+void plain_backups_conditions(const struct services *s, struct conditions *out)
 {
     json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
     const json_t *entry;
-    for (size_t i = 0; (entry = json_array_get(all, i)); i++) {
-        const char *node = json_get_text(entry, "node");
-        if (!json_get_bool(entry, "plain_left") || !backup_node_is_member(s, entry))
-            continue;
-        json_t *text = json_sprintf("%s: " BACKUP_PLAIN_LEFT, node, json_get_text(entry, "folder"));
-        json_array_append_new(
-            notices, json_pack("{s:s, s:[s], s:o}", "code", "backup-plain-points", "nodes", node, "text", text));
-    }
+    for (size_t i = 0; (entry = json_array_get(all, i)); i++)
+        if (json_get_bool(entry, "plain_left") && backup_node_is_member(s, entry))
+            condition_add_for(out, CONDITION_BACKUP_PLAIN_POINTS, json_get_text(entry, "node"), BACKUP_PLAIN_LEFT,
+                              json_get_text(entry, "folder"));
     json_decref(all);
 }

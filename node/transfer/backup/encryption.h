@@ -23,6 +23,6 @@ bool backup_key_is_unexported(const struct services *s, bool has_bucket);
 /* Reports this node's directories that are unencrypted without the operator's choice. Its state is the node's name. Blocks. */
 [[nodiscard]] int plain_backups_run(struct background_job *job);
 /* Appends a notice for each converted directory that still has its plain restore points. */
-void plain_backups_notices(const struct services *s, json_t *notices);
+void plain_backups_conditions(const struct services *s, struct conditions *out);
 
 #endif

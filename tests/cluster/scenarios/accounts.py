@@ -168,7 +168,7 @@ def zones(cluster):
     node.stop()
     node.configure("node", zone="there")
     node.start()
-    wanted = ["here: losing this zone loses the quorum and stops mail service: spread the nodes over three zones"]
+    wanted = ["here: losing this zone loses the quorum and stops mail service"]
     wait_for(lambda: cluster.status()["problems"] == wanted, 60, lambda: f"problems: {cluster.status()['problems']}")
 
 

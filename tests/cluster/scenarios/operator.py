@@ -22,7 +22,7 @@ def told(t, node, what, seconds=60):
     found = wait_for(lambda: [p for p in problems(node) if what in p], seconds, lambda: f"nobody says {what}: {problems(node)}")
     t.say(found[0])
     said = json.loads(node.ctl("status", "--json", ok=False).stdout)
-    silent = [p for p, a in zip(said["problems"], said["advice"]) if p.endswith(": unreachable") and not a]
+    silent = [c for c in said["conditions"] if c["code"] == "unreachable" and not c["advice"]]
     check(not silent, f"and what is to be done? {silent}")
 
 

@@ -79,7 +79,7 @@ def unfiltered(node):
 def filter_notice(node):
     """It is no problem, and can be silenced."""
     said, status = node.ctl("status").stdout, node.cluster.status(node)
-    check("Notice: no spam filter on node1." in said and not status["problems"] + status["codes"], f"{said}{status}")
+    check("Notice: node1: no spam filter." in said and not status["problems"] + status["codes"], f"{said}{status}")
     node.ctl("settings", "set", "filter.expected", "no")
     said = node.ctl("status").stdout
     check("no spam filter" not in said and unfiltered(node) == [], f"a notice despite filter.expected no: {said}")

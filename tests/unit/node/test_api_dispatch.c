@@ -1,6 +1,5 @@
 /* The list of the API's routes and endpoints as a whole, and the grouping of problems in the health data. */
 #include "node/identity/access/access.h"
-#include "node/core/cluster/health_report.h"
 #include "node/admin/api/targets.h"
 #include "protocol/admin/route_schema.h"
 
@@ -103,32 +102,6 @@ static void operations_of_a_user(void **state)
     json_decref(operations);
 }
 
-static void problem_add(json_t *problems, const char *node, const char *code, const char *what)
-{
-    json_array_append_new(problems, json_pack("{s:s, s:[s], s:s, s:s+, s:s}", "node", node, "nodes", node, "code", code,
-                                              "title", node, what, "advice", ""));
-}
-
-static void shared_problems_are_grouped(void **state)
-{
-    (void)state;
-    static const char *const nodes[] = {"a", "bb", "ccc"};
-    static const char *const titles[] = {"Every node: no filter", "a: late", "bb: late", "ccc: early"};
-    json_t *problems = json_array();
-    for (size_t i = 0; i < 3; i++) {
-        problem_add(problems, nodes[i], "filter", ": no filter");
-        problem_add(problems, nodes[i], "clock", i < 2 ? ": late" : ": early");
-    }
-    health_report_group(problems, 3);
-    assert_int_equal(json_array_size(problems), 4);
-    for (size_t i = 0; i < 4; i++) {
-        json_t *problem = json_array_get(problems, i);
-        assert_string_equal(json_string_value(json_object_get(problem, "title")), titles[i]);
-        assert_int_equal(json_array_size(json_object_get(problem, "nodes")), i == 0 ? 3 : 1);
-    }
-    json_decref(problems);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,7 +109,6 @@ int main(void)
         cmocka_unit_test(targets_are_distinct),
         cmocka_unit_test(body_limits),
         cmocka_unit_test(operations_of_a_user),
-        cmocka_unit_test(shared_problems_are_grouped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
