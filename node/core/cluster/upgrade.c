@@ -1,5 +1,6 @@
 #include "node/core/cluster/upgrade.h"
 
+#include "replication/condition.h"
 #include "store/store.h"
 
 #include <stdio.h>
@@ -32,10 +33,10 @@ void upgrade_waits_tell(const struct replication_status *s, bool is_current, cha
     struct buf names = {};
     bool too_old = false, silent = false, refused = false;
     for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
-        const bool is_too_old = strcmp(m->state, "too-old") == 0, runs = m->reachable || is_too_old;
+        const bool is_too_old = condition_set_has(&m->has, CONDITION_TOO_OLD), runs = m->reachable || is_too_old;
         /* Without a barrier, a member of 0.8.0 may have finalized while this node was down. */
         const bool is_awaited = m->reachable ? is_current && m->format < store_format_newest : is_current || !s->leader;
-        refused |= m->self && strcmp(m->state, "refused") == 0;
+        refused |= m->self && condition_set_has(&m->has, CONDITION_REFUSED);
         if (s->format >= STORE_FORMAT_LIVE || !counts(m) || !is_awaited)
             continue;
         buf_printf(&names, "%s%s (%s%s)", buf_len(&names) ? ", " : "", m->name, runs ? "runs " : "unreachable",

@@ -9,6 +9,7 @@
 #include "node/mailbox/objectstore/tiering_scrub.h"
 #include "node/core/runtime/disk_space.h"
 #include "node/core/settings/settings.h"
+#include "replication/condition.h"
 #include "replication/health.h"
 
 #include <stdio.h>
@@ -119,7 +120,7 @@ static void disks_look(struct tiering *t, uint64_t hot)
             continue;
         if (m->load.disk_free < wanted && wanted - m->load.disk_free > lacking)
             lacking = wanted - m->load.disk_free;
-        if (m->load.disk_free < free_wanted(t, m, RECALL_SHARE) || strcmp(m->state, "disk-full") == 0)
+        if (m->load.disk_free < free_wanted(t, m, RECALL_SHARE) || condition_set_has(&m->has, CONDITION_DISK_FULL))
             t->disks_have_room = false;
     }
     t->disks_hot_bytes = lacking == 0 ? UINT64_MAX : hot > lacking ? hot - lacking : 0;
