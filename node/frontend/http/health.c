@@ -8,9 +8,8 @@
 
 enum { METRICS_MS = 25, METRICS_AT_ONCE = 4 }; /* made so often, and so many in a row */
 
-static void healthz(void *arg, struct http_reply *reply)
+static void healthz(void *, struct http_reply *reply)
 {
-    (void)arg;
     buf_append_str(&reply->body, "alive\n");
 }
 
@@ -56,6 +55,22 @@ static void balancer_aside(void *arg, struct http_reply *reply)
                                                  : "this node may have the shared address\n");
 }
 
+static void metrics_measure(struct health *h)
+{
+    struct services *s = h->services;
+    const int64_t now_ms = clock_wall_ms();
+    const int64_t scrubbed_ms = h->now.scrub.completed_ms ? h->now.scrub.completed_ms : h->now.scrub.first_ms;
+    blob_stats(s->blobs, &h->blobs);
+    store_stats(s->store, &h->store);
+    h->oldest_write_s = (double)h->now.oldest_write_ms / 1000;
+    h->scrub_age_s = scrubbed_ms && scrubbed_ms < now_ms ? (double)(now_ms - scrubbed_ms) / 1000 : 0;
+    h->clock_offset_s = (double)(now_ms - replication_median_ms(s->replication)) / 1000;
+    h->clock_jump_s = (double)replication_clock_jump_ms(s->replication) / 1000;
+    h->in_flight = budget_used(s->budget);
+    h->has_chores = services_have_chores(s);
+    h->memory_full = atomic_load(&s->memory_full);
+}
+
 /* It costs some milliseconds, which new mail connections wait for, too: who asks on and on gets what is a moment old. */
 static void metrics_route(void *arg, struct http_reply *reply)
 {
@@ -66,8 +81,7 @@ static void metrics_route(void *arg, struct http_reply *reply)
         h->paid_ms = now - METRICS_AT_ONCE * METRICS_MS;
     if (h->paid_ms + METRICS_MS <= now) {
         h->paid_ms += METRICS_MS;
-        blob_stats(h->services->blobs, &h->blobs);
-        store_stats(h->services->store, &h->store);
+        metrics_measure(h);
         buf_clear(&h->text);
         metrics_write(h->metrics, &h->text);
     }
@@ -146,9 +160,9 @@ void health_set(struct health *h, bool member, const struct replication_now *now
     h->not_ready = h->could_write ? h->left_writes : h->not_ready;
 }
 
-static double read_seconds(void *arg)
+static double read_double(void *arg)
 {
-    return (double)*(const uint64_t *)arg / 1000;
+    return *(const double *)arg;
 }
 
 static double read_unsigned(void *arg)
@@ -161,42 +175,9 @@ static double read_ready(void *arg)
     return *(const char **)arg == NULL;
 }
 
-/* Behind the middle one of the members' clocks: less than 0. */
-static double read_clock(void *arg)
-{
-    return (double)(clock_wall_ms() - replication_median_ms(((struct services *)arg)->replication)) / 1000;
-}
-
-static double read_clock_jump(void *arg)
-{
-    return (double)replication_clock_jump_ms(((struct services *)arg)->replication) / 1000;
-}
-
-static double read_scrub_age(void *arg)
-{
-    const struct scrub_status *s = arg;
-    int64_t since = s->completed_ms ? s->completed_ms : s->first_ms, now = clock_wall_ms();
-    return since && since < now ? (double)(now - since) / 1000 : 0;
-}
-
-static double read_in_flight(void *arg)
-{
-    return (double)budget_used(((struct services *)arg)->budget);
-}
-
 static double read_cache(void *arg)
 {
     return (double)recent_bytes(arg);
-}
-
-static double read_upkeep(void *arg)
-{
-    return services_have_chores(arg);
-}
-
-static double read_memory_full(void *arg)
-{
-    return atomic_load(&((struct services *)arg)->memory_full);
 }
 
 void health_init(struct health *h, struct metrics *m, struct services *s, bool clients)
@@ -212,53 +193,50 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
     const struct {
         const char *name, *help;
         uint64_t *field;
-        bool counter;
     } numbers[] = {
-        {"merlion_raft_term", "Current Raft term", &h->now.term, false},
-        {"merlion_raft_commit_index", "Highest committed Raft log index known to this node", &h->now.commit, false},
-        {"merlion_raft_applied_index", "Highest Raft log index applied on this node", &h->now.applied, false},
+        {"merlion_raft_term", "Current Raft term", &h->now.term},
+        {"merlion_raft_commit_index", "Highest committed Raft log index known to this node", &h->now.commit},
+        {"merlion_raft_applied_index", "Highest Raft log index applied on this node", &h->now.applied},
         {"merlion_bodies_missing", "Message bodies that are referenced but not yet stored on this node",
-         &h->now.missing, false},
-        {"merlion_bodies_lost", "Missing message bodies that no reachable member has", &h->now.lost, false},
-        {"merlion_scrub_checked_bodies", "Message bodies checked in the current scrub pass", &h->now.scrub.checked,
-         false},
-        {"merlion_scrub_pass_bodies", "Message bodies in the current scrub pass; 0 between passes", &h->now.scrub.total,
-         false},
-        {"merlion_proposals_total", "Commands proposed through this node", &h->now.proposals, true},
-        {"merlion_raft_entries_total", "Raft log entries created by this node as leader", &h->now.entries, true},
-        {"merlion_forwards_total", "Commands forwarded to the leader", &h->now.forwards, true},
-        {"merlion_elections_total", "Leader changes seen by this node", &h->now.elections, true},
-        {"merlion_read_barriers_total", "Linearizable reads confirmed", &h->now.read_barriers, true},
-        {"merlion_state_transfers_total", "Metadata transfers received from peers", &h->now.transfers, true},
-        {"merlion_blob_bodies", "Message bodies in the blob log", &h->blobs.bodies, false},
-        {"merlion_blob_bytes", "Bytes in the blob log", &h->blobs.bytes, false},
-        {"merlion_blob_segments", "Segment files in the blob log", &h->blobs.segments, false},
-        {"merlion_blob_appends_total", "Message bodies appended to the blob log", &h->blobs.appends, true},
-        {"merlion_blob_syncs_total", "Disk syncs of the blob log", &h->blobs.syncs, true},
-        {"merlion_blob_corrupt_total", "Corrupt message bodies detected", &h->blobs.corrupt, true},
-        {"merlion_disk_free_bytes", "Free space on the file system of the data directory", &h->blobs.free_bytes, false},
-        {"merlion_accounts", "Accounts in the cluster", &h->store.accounts, false},
-        {"merlion_users_stopped", "Users who can log in but whose sending is suspended", &h->store.stopped_users,
-         false},
-        {"merlion_mailboxes", "Mailboxes in the cluster", &h->store.mailboxes, false},
-        {"merlion_messages", "Messages in the cluster's mailboxes", &h->store.messages, false},
-        {"merlion_state_bytes", "Size of the metadata store, which excludes message bodies", &h->store.used, false},
+         &h->now.missing},
+        {"merlion_bodies_lost", "Missing message bodies that no reachable member has", &h->now.lost},
+        {"merlion_scrub_checked_bodies", "Message bodies checked in the current scrub pass", &h->now.scrub.checked},
+        {"merlion_scrub_pass_bodies", "Message bodies in the current scrub pass; 0 between passes",
+         &h->now.scrub.total},
+        {"merlion_proposals_total", "Commands proposed through this node", &h->now.proposals},
+        {"merlion_raft_entries_total", "Raft log entries created by this node as leader", &h->now.entries},
+        {"merlion_forwards_total", "Commands forwarded to the leader", &h->now.forwards},
+        {"merlion_elections_total", "Leader changes seen by this node", &h->now.elections},
+        {"merlion_read_barriers_total", "Linearizable reads confirmed", &h->now.read_barriers},
+        {"merlion_state_transfers_total", "Metadata transfers received from peers", &h->now.transfers},
+        {"merlion_blob_bodies", "Message bodies in the blob log", &h->blobs.bodies},
+        {"merlion_blob_bytes", "Bytes in the blob log", &h->blobs.bytes},
+        {"merlion_blob_segments", "Segment files in the blob log", &h->blobs.segments},
+        {"merlion_blob_appends_total", "Message bodies appended to the blob log", &h->blobs.appends},
+        {"merlion_blob_syncs_total", "Disk syncs of the blob log", &h->blobs.syncs},
+        {"merlion_blob_corrupt_total", "Corrupt message bodies detected", &h->blobs.corrupt},
+        {"merlion_disk_free_bytes", "Free space on the file system of the data directory", &h->blobs.free_bytes},
+        {"merlion_accounts", "Accounts in the cluster", &h->store.accounts},
+        {"merlion_users_stopped", "Users who can log in but whose sending is suspended", &h->store.stopped_users},
+        {"merlion_mailboxes", "Mailboxes in the cluster", &h->store.mailboxes},
+        {"merlion_messages", "Messages in the cluster's mailboxes", &h->store.messages},
+        {"merlion_state_bytes", "Size of the metadata store, which excludes message bodies", &h->store.used},
     };
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-        (numbers[i].counter ? metrics_counter_read : metrics_gauge)(m, numbers[i].name, numbers[i].help, NULL,
-                                                                    metrics_read_u64, numbers[i].field);
+        (strstr(numbers[i].name, "_total") ? metrics_counter_read : metrics_gauge)(
+            m, numbers[i].name, numbers[i].help, NULL, metrics_read_u64, numbers[i].field);
     metrics_gauge(m, "merlion_raft_oldest_write_seconds", "Age of the oldest pending write to the Raft log", NULL,
-                  read_seconds, &h->now.oldest_write_ms);
+                  read_double, &h->oldest_write_s);
     metrics_gauge(m, "merlion_scrub_age_seconds", "Time since the last complete scrub pass, or since the first began",
-                  NULL, read_scrub_age, &h->now.scrub);
+                  NULL, read_double, &h->scrub_age_s);
     metrics_gauge(m, "merlion_voters", "Voting members of the cluster", NULL, read_unsigned, &h->now.voters);
     metrics_gauge(m, "merlion_voters_reachable", "Voters that this node is connected to, including itself", NULL,
                   read_unsigned, &h->now.voters_reachable);
     metrics_gauge(m, "merlion_clock_offset_seconds", "This node's clock minus the median of the members' clocks", NULL,
-                  read_clock, s);
+                  read_double, &h->clock_offset_s);
     metrics_gauge(m, "merlion_clock_jump_seconds",
                   "A jump of the members' clocks that is neither corrected nor confirmed; 0 if there is none", NULL,
-                  read_clock_jump, s);
+                  read_double, &h->clock_jump_s);
     metrics_gauge(m, "merlion_ready", "1 when /readyz reports ready: clients are served and writes succeed", NULL,
                   read_ready, &h->not_ready);
     metrics_gauge(m, "merlion_read_ready", "1 when /readyz/read reports ready: logins, reads and deletions succeed",
@@ -278,11 +256,11 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
                   "1 while new mail is rejected because the metadata store is at its size limit", NULL,
                   metrics_read_bool, &h->now.state_full);
     metrics_gauge(m, "merlion_upkeep_pending", "1 while background cleanup of deleted data is pending", NULL,
-                  read_upkeep, s);
-    metrics_gauge(m, "merlion_memory_full", "1 while new mail is rejected for lack of memory", NULL, read_memory_full,
-                  s);
+                  metrics_read_bool, &h->has_chores);
+    metrics_gauge(m, "merlion_memory_full", "1 while new mail is rejected for lack of memory", NULL, metrics_read_bool,
+                  &h->memory_full);
     metrics_gauge(m, "merlion_in_flight_bytes", "Memory used by incoming messages, complete or partial", NULL,
-                  read_in_flight, s);
+                  metrics_read_u64, &h->in_flight);
     const char *help = "Memory used by the caches of pieces of large messages, of headers and of sort orders";
     metrics_gauge(m, "merlion_cache_bytes", help, "cache=\"pieces\"", read_cache, s->recent);
     metrics_gauge(m, "merlion_cache_bytes", help, "cache=\"headers\"", read_cache, s->fronts);

@@ -27,8 +27,11 @@ struct health {
     bool all_workers_hung;
     struct replication_now now;
     struct replication_health replication;
-    struct blob_stats blobs;
+    struct blob_stats blobs; /* these are measured for each output of /metrics */
     struct store_stats store;
+    double oldest_write_s, scrub_age_s, clock_offset_s, clock_jump_s;
+    uint64_t in_flight;
+    bool has_chores, memory_full;
     struct buf text; /* of /metrics, as it was made last */
     int64_t paid_ms; /* steady: until then its making is paid for */
 };
