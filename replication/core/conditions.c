@@ -1,27 +1,14 @@
 /* Collects all members' conditions for serving_decide. This node is the first, and r->peers follow in their order. Core thread. */
 #include "replication/core/membership.h"
 
-struct offers_task {
-    struct task task;
-    struct replication *r;
-    struct offers offers;
-};
-
-static void offers_arrived(struct task *task)
-{
-    struct offers_task *t = container_of(task, struct offers_task, task);
-    t->r->offers = t->offers;
-    t->r->offers.list[0].member = t->r->identity.node_id;
-    mem_free(t);
-}
-
 void replication_offers_set(struct replication *r, const struct offers *offers)
 {
     if (!r->member)
         return;
-    struct offers_task *t = mem_alloc(sizeof *t);
-    *t = (struct offers_task){.task.run = offers_arrived, .r = r, .offers = *offers};
-    task_post(&r->loop.queue, &t->task);
+    pthread_mutex_lock(&r->now_lock);
+    r->offers = *offers;
+    r->offers.list[0].member = r->identity.node_id;
+    pthread_mutex_unlock(&r->now_lock);
 }
 
 static uint32_t speed_of(unsigned cause, bool is_stalled)
@@ -58,5 +45,7 @@ void conditions_collect(struct replication *r, int64_t now, struct cluster_condi
                                                    r->c.no_lead || core_awaits_upgrade(r) || core_is_out_of_service(r)};
     for (unsigned i = 0; i < r->n_peers && i < REPLICATION_MEMBERS_MAX; i++)
         c->members[c->n++] = conditions_of_peer(r->peers[i], now);
+    pthread_mutex_lock(&r->now_lock);
     serving_offers_apply(c, &r->offers);
+    pthread_mutex_unlock(&r->now_lock);
 }

@@ -6,7 +6,6 @@
 #include "replication/core/report_0_8.h"
 
 constexpr int64_t EVERY_MS = 1000;
-constexpr int64_t FRESH_MS = 3000;
 constexpr size_t QUEUED_MAX = 1 << 20; /* a slow peer misses reports, so that they do not delay Raft's messages */
 
 /* ---- this node's ---- */
@@ -44,16 +43,19 @@ struct member_report member_report_own(struct replication *r)
     return own;
 }
 
-struct sending {
-    struct task task;
-    struct replication *r;
-    struct bytes *parts[PART_KINDS];
-};
-
-static void report_send(struct replication *r, struct bytes *const parts[PART_KINDS])
+static void report_send(struct task *task)
 {
-    struct member_report own = member_report_own(r);
+    struct replication *r = container_of(task, struct replication, exchange.sending);
+    struct bytes *parts[PART_KINDS];
     struct buf message = {};
+    if (r->life == CORE_CLOSING)
+        return;
+    pthread_mutex_lock(&r->now_lock);
+    r->exchange.sending.run = nullptr;
+    for (unsigned kind = 0; kind < PART_KINDS; kind++)
+        parts[kind] = r->exchange.own[kind] ? bytes_ref(r->exchange.own[kind]) : nullptr;
+    pthread_mutex_unlock(&r->now_lock);
+    struct member_report own = member_report_own(r);
     for (unsigned kind = 0; kind < PART_KINDS; kind++)
         own.parts[kind] = bytes_slice(parts[kind]);
     member_report_write(&own, clock_steady_ms(), &message);
@@ -62,17 +64,9 @@ static void report_send(struct replication *r, struct bytes *const parts[PART_KI
         if (l && link_queued(l) <= QUEUED_MAX && !report_0_8_tell(l, &own))
             link_send(l, LINK_MEMBER_REPORT, buf_slice(&message), (struct slice){});
     }
-    buf_close(&message);
-}
-
-static void sending_run(struct task *task)
-{
-    struct sending *s = container_of(task, struct sending, task);
-    if (s->r->life != CORE_CLOSING)
-        report_send(s->r, s->parts);
     for (unsigned kind = 0; kind < PART_KINDS; kind++)
-        bytes_unref(&s->parts[kind]);
-    mem_free(s);
+        bytes_unref(&parts[kind]);
+    buf_close(&message);
 }
 
 /* Returns whether they have changed. */
@@ -103,23 +97,21 @@ void member_report_hurry(struct replication *r)
 void replication_report(struct replication *r, struct conditions *found)
 {
     struct report_exchange *x = &r->exchange;
-    struct sending *s = nullptr;
     const int64_t now_ms = clock_steady_ms();
     pthread_mutex_lock(&r->now_lock);
     const struct condition_set before = conditions_set(&x->found), after = conditions_set(found);
     conditions_close(&x->found);
     x->found = *found;
     *found = (struct conditions){};
-    if (r->member && (now_ms >= x->due_ms || memcmp(&before, &after, sizeof after) != 0)) {
+    const bool is_due =
+        r->member && !x->sending.run && (now_ms >= x->due_ms || memcmp(&before, &after, sizeof after) != 0);
+    if (is_due) {
         x->due_ms = clock_beat_ms(now_ms, EVERY_MS);
-        s = mem_alloc(sizeof *s);
-        *s = (struct sending){.task.run = sending_run, .r = r};
-        for (unsigned kind = 0; kind < PART_KINDS; kind++)
-            s->parts[kind] = x->own[kind] ? bytes_ref(x->own[kind]) : nullptr;
+        x->sending.run = report_send;
     }
     pthread_mutex_unlock(&r->now_lock);
-    if (s)
-        task_post(&r->loop.queue, &s->task);
+    if (is_due)
+        task_post(&r->loop.queue, &x->sending);
 }
 
 /* ---- the others' ---- */
@@ -197,7 +189,7 @@ bool replication_part_update(struct replication *r, unsigned slot, enum part_kin
 
 bool report_part_is_fresh(const struct report_part *part)
 {
-    return part->bytes && clock_steady_ms() - part->heard_ms < FRESH_MS;
+    return part->bytes && clock_steady_ms() - part->heard_ms < MEMBER_REPORT_FRESH_MS;
 }
 
 void member_reports_close(struct replication *r)

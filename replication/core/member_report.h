@@ -1,13 +1,5 @@
 /* A member's report: its figures, links, conditions and parts (replication/report.h). It is the answer to LINK_STATUS, without the
- * parts, and is sent unasked as LINK_MEMBER_REPORT. Core thread, unless noted.
- *
- *   u8 version (5), u8 flags, u64 id, applied, last, missing, lost, uptime ms, u32 + build version, u32 + state, i64 wall clock ms,
- *   u32 + host name, load: u64 connections, taken, sent, free and all bytes of its disk, u32 + zone,
- *   limits: u64 bytes of the state, bytes of a message, recipients, scrub: u8 enabled, u64 checked, total, i64 last pass ms,
- *   u8 the duties that it is relieved of, trusted time (clock_guard.h),
- *   u8 count + u64 the members that it has a link to, conditions (conditions_write), u8 count + (u8 kind, u32 + bytes) parts
- *
- * A later release may add kinds of parts, and append fields. */
+ * parts, and is sent unasked as LINK_MEMBER_REPORT. docs/internals/formats.md has its layout. Core thread, unless noted. */
 #ifndef REPLICATION_CORE_MEMBER_REPORT_H
 #define REPLICATION_CORE_MEMBER_REPORT_H
 
@@ -15,6 +7,7 @@
 #include "replication/report.h"
 
 constexpr uint8_t MEMBER_REPORT_VERSION = 5;
+constexpr int64_t MEMBER_REPORT_FRESH_MS = 3000;
 
 struct peer;
 
@@ -30,10 +23,14 @@ struct member_report {
 struct report_exchange {
     struct conditions found; /* replication_report */
     struct bytes *own[PART_KINDS];
+    struct task
+        sending;    /* its `run` is set while it is posted, so that reports do not pile up behind a blocked thread */
     int64_t due_ms; /* steady clock; 0: something has changed */
     struct report_part others[REPLICATION_MEMBERS_MAX][PART_KINDS];
 };
 
+/* Cuts the text to fit. Pure. */
+void member_text_copy(char *out, size_t size, struct slice text);
 /* Pure. */
 void member_report_write(const struct member_report *report, int64_t steady_ms, struct buf *out);
 /* Pure. The caller closes report_r->conditions, also after ERR_PROTOCOL. */

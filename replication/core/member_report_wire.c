@@ -3,36 +3,37 @@
 
 #include "replication/condition.h"
 
-#include <stdio.h>
-
 enum : uint8_t { NO_CLIENTS = 1, NO_DELIVERIES = 2, NO_LEAD = 4, NO_FILTER = 8 };
 enum : uint8_t { LEADER = 1, SERVING = 2, SYNCING = 4, FULL = 8, DRAINING = 16, NEAR = 32, SHORT = 64 };
 
+/* The members of struct member_status that are sent, in their order. Size 1 is a bool, 8 a number, and any other a text. */
+#define FIGURE(member)                                                                                                 \
+    {                                                                                                                  \
+        offsetof(struct member_status, member), sizeof((struct member_status){}).member                                \
+    }
+static const struct figure {
+    size_t offset, size;
+} figures[] = {
+    // clang-format off
+    FIGURE(id), FIGURE(applied), FIGURE(last), FIGURE(missing), FIGURE(lost), FIGURE(uptime_ms),
+    FIGURE(version), FIGURE(state), FIGURE(clock_ms), FIGURE(hostname),
+    FIGURE(load.connections), FIGURE(load.taken), FIGURE(load.sent), FIGURE(load.disk_free), FIGURE(load.disk_size),
+    FIGURE(zone), FIGURE(limits.state_max_bytes), FIGURE(limits.message_max_bytes), FIGURE(limits.recipients_max),
+    FIGURE(scrub.enabled), FIGURE(scrub.checked), FIGURE(scrub.total), FIGURE(scrub.completed_ms),
+    // clang-format on
+};
+
 static void figures_write(const struct member_status *m, struct buf *out)
 {
-    buf_put_u64(out, m->id);
-    buf_put_u64(out, m->applied);
-    buf_put_u64(out, m->last);
-    buf_put_u64(out, m->missing);
-    buf_put_u64(out, m->lost);
-    buf_put_u64(out, (uint64_t)m->uptime_ms);
-    buf_put_bytes(out, slice_str(m->version));
-    buf_put_bytes(out, slice_str(m->state));
-    buf_put_u64(out, (uint64_t)m->clock_ms);
-    buf_put_bytes(out, slice_str(m->hostname));
-    buf_put_u64(out, m->load.connections);
-    buf_put_u64(out, m->load.taken);
-    buf_put_u64(out, m->load.sent);
-    buf_put_u64(out, m->load.disk_free);
-    buf_put_u64(out, m->load.disk_size);
-    buf_put_bytes(out, slice_str(m->zone));
-    buf_put_u64(out, m->limits.state_max_bytes);
-    buf_put_u64(out, m->limits.message_max_bytes);
-    buf_put_u64(out, m->limits.recipients_max);
-    buf_put_u8(out, m->scrub.enabled);
-    buf_put_u64(out, m->scrub.checked);
-    buf_put_u64(out, m->scrub.total);
-    buf_put_u64(out, (uint64_t)m->scrub.completed_ms);
+    for (const struct figure *f = figures; f < figures + sizeof figures / sizeof *f; f++) {
+        const void *field = (const char *)m + f->offset;
+        if (f->size == sizeof(bool))
+            buf_put_u8(out, *(const bool *)field);
+        else if (f->size == sizeof(uint64_t))
+            buf_put_u64(out, *(const uint64_t *)field);
+        else
+            buf_put_bytes(out, slice_str(field));
+    }
     buf_put_u8(out, (uint8_t)(m->limits.no_clients * NO_CLIENTS | m->limits.no_deliveries * NO_DELIVERIES |
                               m->limits.no_lead * NO_LEAD | m->limits.no_filter * NO_FILTER));
 }
@@ -62,39 +63,28 @@ void member_report_write(const struct member_report *report, int64_t steady_ms, 
     }
 }
 
-static void text_read(struct reader *in, char *out, size_t size)
+void member_text_copy(char *out, size_t size, struct slice text)
 {
-    const struct slice text = read_bytes(in, 256);
-    (void)snprintf(out, size, "%.*s", (int)text.n, text.n ? (const char *)text.p : "");
+    text = slice_first(text, size - 1);
+    if (text.n)
+        memcpy(out, text.p, text.n);
+    out[text.n] = 0;
 }
 
 static void figures_read(struct reader *in, struct member_status *m)
 {
-    m->id = read_u64(in);
-    m->applied = read_u64(in);
-    m->last = read_u64(in);
-    m->missing = read_u64(in);
-    m->lost = read_u64(in);
-    m->uptime_ms = (int64_t)read_u64(in);
-    text_read(in, m->version, sizeof m->version);
-    text_read(in, m->state, sizeof m->state);
-    const uint64_t clock_ms = read_u64(in);
-    m->clock_ms = clock_ms < INT64_MAX / 4 ? (int64_t)clock_ms : 0;
-    text_read(in, m->hostname, sizeof m->hostname);
-    m->load.connections = read_u64(in);
-    m->load.taken = read_u64(in);
-    m->load.sent = read_u64(in);
-    m->load.disk_free = read_u64(in);
-    m->load.disk_size = read_u64(in);
-    text_read(in, m->zone, sizeof m->zone);
+    for (const struct figure *f = figures; f < figures + sizeof figures / sizeof *f; f++) {
+        void *field = (char *)m + f->offset;
+        if (f->size == sizeof(bool))
+            *(bool *)field = read_u8(in);
+        else if (f->size == sizeof(uint64_t))
+            *(uint64_t *)field = read_u64(in);
+        else
+            member_text_copy(field, f->size, read_bytes(in, 256));
+    }
+    if (m->clock_ms < 0 || m->clock_ms >= INT64_MAX / 4)
+        m->clock_ms = 0;
     m->limits.known = true;
-    m->limits.state_max_bytes = read_u64(in);
-    m->limits.message_max_bytes = read_u64(in);
-    m->limits.recipients_max = read_u64(in);
-    m->scrub.enabled = read_u8(in);
-    m->scrub.checked = read_u64(in);
-    m->scrub.total = read_u64(in);
-    m->scrub.completed_ms = (int64_t)read_u64(in);
     const uint8_t relieved = read_u8(in);
     m->limits.no_clients = relieved & NO_CLIENTS;
     m->limits.no_deliveries = relieved & NO_DELIVERIES;

@@ -91,6 +91,15 @@ static bool is_sent(const struct condition *c)
            strcmp(c->detail, c->code_text) != 0;
 }
 
+/* 0.8.0 drops a text that is not valid UTF-8 from its JSON, so a cut must not split a character. */
+static size_t cut_length(const char *text, size_t most)
+{
+    size_t n = strnlen(text, most);
+    while (n > 0 && ((uint8_t)text[n] & 0xc0) == 0x80)
+        n--;
+    return n;
+}
+
 /* If the codes do not fit, the gravest stay. If the details do not, each is cut to its share. */
 static void strings_write(const struct conditions *conditions, struct buf *codes, struct buf *details)
 {
@@ -109,7 +118,7 @@ static void strings_write(const struct conditions *conditions, struct buf *codes
                 continue;
             buf_append_str(details, buf_len(codes) ? "; " : "");
             buf_printf(codes, "%s%s", buf_len(codes) ? " " : "", c->code_text);
-            for (size_t i = 0; i < share && c->detail[i]; i++)
+            for (size_t i = 0, end = cut_length(c->detail, share); i < end; i++)
                 buf_append_byte(details, c->detail[i] == ';' ? ',' : (uint8_t)c->detail[i]);
         }
 }
