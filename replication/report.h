@@ -5,6 +5,15 @@
 
 #include "replication/replication.h"
 
+/* A member of 0.8.0 does not report its links, so they are assumed. */
+static inline bool member_links_have(const struct member_links *links, uint64_t member)
+{
+    for (unsigned i = 0; i < links->n; i++)
+        if (links->to[i] == member)
+            return true;
+    return links->is_unreported;
+}
+
 /* Parts whose bytes only their owner understands. The numbers are sent to other nodes. */
 enum part_kind : uint8_t {
     PART_CONFIG,    /* node/operations/readiness/peers.c */

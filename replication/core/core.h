@@ -149,6 +149,7 @@ struct peer {
     bool there;               /* tell.c: at the last tick it could be told something */
     int role;                 /* raft's; -1: not in the configuration */
     int64_t one_way_ms;       /* steady; since when it connects to us, and we not to it; 0: never mind */
+    int64_t cut_ms;           /* the same, since when we have no link to it although a voter has */
     bool asked;               /* our first connection to it came about, or did not */
     bool rejects;             /* it has denied this node a link, and none has been up since */
     bool gave_up;             /* lost.c: it said that this node was */
@@ -451,7 +452,7 @@ struct replication {
     uint64_t agreed;              /* the follower whose answer, no refusal, libraft is working on; 0: none */
     struct membership membership; /* membership.c and membership_request.c */
     struct gone gone;             /* gone.c */
-    struct offers offers;         /* conditions.c */
+    struct offers offers;         /* conditions.c, under now_lock */
     struct slow slow;             /* slow.c */
     struct elections elections;   /* elections.c */
     struct zone_rule zone_rule;   /* zone_rule.c */

@@ -2,6 +2,8 @@
  * state, which is level with the cluster's (membership_request.c), and its decisions end with its term (propose.c). */
 #include "replication/core/membership.h"
 
+#include "base/clock.h"
+#include "replication/condition.h"
 #include "store/command.pb-c.h"
 #include "store/setting_read.h"
 
@@ -272,6 +274,28 @@ static void change(struct member_wait *w, const struct search *s)
 
 /* ---- remove, role, transfer ---- */
 
+static const char no_successor[] = "the cluster would lose its quorum, because none of the other voters has links to a "
+                                   "majority of them: repair the network first, and see mailctl status";
+
+/* Whether the voters other than this node could elect a leader among themselves. */
+static bool has_successor(const struct replication *r)
+{
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        const struct peer *heir = r->peers[i];
+        unsigned voters = 0, reached = 0;
+        for (unsigned k = 0; k < r->n_peers; k++) {
+            const struct peer *p = r->peers[k];
+            voters += p->role == RAFT_VOTER;
+            reached += p->role == RAFT_VOTER && p->up &&
+                       (p == heir || (member_links_have(&heir->last_status.links, p->id) &&
+                                      member_links_have(&p->last_status.links, heir->id)));
+        }
+        if (heir->role == RAFT_VOTER && heir->up && reached > voters / 2)
+            return true;
+    }
+    return false;
+}
+
 /* Every body must stay on a majority of the voters that remain. What nobody has may still be on a member that is down: it
  * counts, unless the one that goes could say that it has it not. */
 static const char *removal_objection(struct member_wait *w)
@@ -299,6 +323,8 @@ static const char *removal_objection(struct member_wait *w)
     if (up < voters / 2 + 1)
         return "the cluster would lose its quorum, because too many of the remaining voters are down: bring them back, "
                "or remove them first";
+    if (!self_stays && !has_successor(r))
+        return no_successor;
     if (whole < voters / 2 + 1 && !w->force)
         return "message bodies would remain on less than a majority of the voters: members are down or still fetching "
                "bodies (--force removes the member anyway)";
@@ -351,6 +377,10 @@ static void role_set(struct member_wait *w, struct store_view *v, bool invited)
                               "too few voters would remain: first add a member, or make another member a voter", NULL);
         return;
     }
+    if (w->role != 1 && w->id == w->r->identity.node_id && core_voters(w->r) > 1 && !has_successor(w->r)) {
+        member_request_finish(w, ERR_CONFLICT, no_successor, NULL);
+        return;
+    }
     snprintf(name, sizeof name, "member.%llu.role", (unsigned long long)w->id);
     setting_propose(w, name, names[w->role], committed);
 }
@@ -381,6 +411,13 @@ static void transfer(struct member_wait *w)
                 ? "that node would hand leadership back at once: it has lead = no in maild.conf"
                 : "that node would hand leadership back at once, because it is slow or is checking its data",
             NULL);
+        return;
+    }
+    if (p && conditions_find(&p->conditions, CONDITION_LINK_BROKEN) &&
+        !slow_is_well_connected(w->r, p, clock_steady_ms())) {
+        member_request_finish(
+            w, ERR_CONFLICT,
+            "that node has a broken link, and reaches fewer voters than the leader: see mailctl status", NULL);
         return;
     }
     int rc = membership_transfer(w->r, w->id, &w->transfer);

@@ -52,20 +52,44 @@ static void bodies_say(struct replication *r, struct conditions *out)
 }
 
 enum { ONE_WAY_MS = 3000 }; /* who has just come back is dialled a moment later */
+enum { BROKEN_MS = 8000 };  /* the others notice a failed node a few seconds later, or a returning one earlier */
+
+static bool has_lasted(int64_t *since_ms, bool holds, int64_t now, int64_t duration_ms)
+{
+    if (!holds || !*since_ms)
+        *since_ms = holds ? now : 0;
+    return holds && now - *since_ms >= duration_ms;
+}
+
+/* Whether a voter has just reported a link to it, so that it runs. */
+static bool is_seen_by_others(const struct replication *r, uint64_t member, int64_t now)
+{
+    for (unsigned i = 0; i < r->n_peers; i++) {
+        const struct peer *p = r->peers[i];
+        if (p->role == RAFT_VOTER && now - p->last_status_ms < MEMBER_REPORT_FRESH_MS &&
+            !p->last_status.links.is_unreported && member_links_have(&p->last_status.links, member))
+            return true;
+    }
+    return false;
+}
 
 static void links_say(struct replication *r, struct conditions *out)
 {
+    const int64_t now = clock_steady_ms();
+    const bool has_joined = !r->syncing && raft_role(&r->raft) != RAFT_SPARE;
     for (unsigned i = 0; i < r->n_peers; i++) {
         struct peer *p = r->peers[i];
-        bool dialled = p->out && link_is_up(p->out), one_way = p->in_config && !dialled && core_link(r, p->id);
-        int64_t now = clock_steady_ms();
-        if (!one_way || !p->one_way_ms)
-            p->one_way_ms = one_way ? now : 0;
-        if (one_way && now - p->one_way_ms >= ONE_WAY_MS)
+        const bool is_linked = core_link(r, p->id), is_dialled = p->out && link_is_up(p->out);
+        const bool is_cut = !is_linked && has_joined && peer_is_replica(p) && is_seen_by_others(r, p->id, now);
+        if (has_lasted(&p->one_way_ms, p->in_config && is_linked && !is_dialled, now, ONE_WAY_MS))
             condition_add(
                 out, CONDITION_PEER_PORT_UNREACHABLE,
                 "it cannot connect to %s, although that node (%s) connects to it: check the address and the firewall",
                 p->address, p->name);
+        if (has_lasted(&p->cut_ms, is_cut, now, BROKEN_MS))
+            condition_add(out, CONDITION_LINK_BROKEN,
+                          "it has no link to %s (%s), which other nodes reach: check the route and the firewall",
+                          p->name, p->address);
     }
 }
 

@@ -207,6 +207,8 @@ MUTANTS = {
 """, """    return state_ms;
 """)],
     "status-answer-cut-short": [("replication/core/member_report_wire.c", "    clock_guard_write(&report->clock_guard, steady_ms, out);\n", "")],
+    "reports-links-that-are-down": [("replication/core/member_report.c", "r->peers[i]->in_config && core_link(r, r->peers[i]->id))", "r->peers[i]->in_config)")],
+    "absent-node-is-a-broken-link": [("replication/core/problems.c", " && is_seen_by_others(r, p->id, now)", "")],
     "clock-jump-ahead-trusted": [("replication/core/clock_guard.c", "sum_ms > limit_ms || ", "")],
     "clock-jump-back-trusted": [("replication/core/clock_guard.c", " || sum_ms < -limit_ms - g->downtime_ms", "")],
     "clock-trusted-after-restart": [("replication/core/clock_guard.c", " && step_ms <= DOWNTIME_MAX_MS", "")],

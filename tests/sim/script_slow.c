@@ -1,6 +1,7 @@
 /* One thing is slow or half broken for a long time, in a cluster that is otherwise well: the other nodes must keep their speed,
  * the right node must leave service, and it must return by itself. Runs on the scripts' host. */
 #include "tests/sim/script.h"
+#include "tests/sim/script_links.h"
 
 enum {
     CALM_S = 60,    /* for the verdicts of earlier faults to end */
@@ -273,4 +274,5 @@ void fault_slow(void)
     faults_heal();
     nodes_supervise();
     calm_await(RETURN_S, "the fault ended");
+    links_check();
 }

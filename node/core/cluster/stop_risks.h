@@ -16,7 +16,11 @@ struct stop_risks {
 
 /* name NULL: the node that has asked. NULL if there is no such member. */
 const struct member_status *stop_member_find(const struct replication_status *s, const char *name);
-/* known: replication_health. stopped: one of s->members. needs_two_zones: acknowledge.zones is being enforced. */
+/* The input of serving_decide, with one member for each of `s`, in the same order. Their duties follow from their conditions, which
+ * are newer than `known` (replication_health). */
+void forecast_conditions(const struct replication_status *s, const struct cluster_conditions *known,
+                         struct cluster_conditions *c_r);
+/* known: the same. stopped: one of s->members. needs_two_zones: acknowledge.zones is being enforced. */
 struct stop_risks stop_risks_find(const struct replication_status *s, const struct cluster_conditions *known,
                                   const struct member_status *stopped, bool needs_two_zones);
 /* The same with the rule that is in force, and with the load balancers. Any thread. */

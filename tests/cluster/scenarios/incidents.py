@@ -1,10 +1,11 @@
-"""Five kinds of incident behind HAProxy: each gives one alert or a missed heartbeat, and `mailctl uptime` agrees with a client."""
+"""Six kinds of incident behind HAProxy: each gives one alert or a missed heartbeat, and `mailctl uptime` agrees with a client."""
+import json
 import threading
 import time
 
 from support.alerts import Hooks, wait_saved, wait_sent
 from support.cluster import UNAVAILABLE, Failure, check, wait_for
-from support.health import say_alert, wait_alert, wait_problem
+from support.health import problems, say_alert, wait_alert, wait_problem
 from support.mail import Imap, ImapNo
 from support.network import Network
 from support.probe import probe_start, probed_cluster
@@ -81,6 +82,10 @@ class World:
             server.start()
 
 
+def check_no_broken_link(node):
+    check("link-broken" not in dict(problems(node)), f"a node that is away counts as a broken link: {problems(node)}")
+
+
 def node_loss(w):
     leader, other = w.cluster.leader(), w.cluster.follower()
     leader.kill()
@@ -88,6 +93,7 @@ def node_loss(w):
     check(w.hooks.expect("firing", "unreachable")["title"] == f"{leader.name} is unreachable", "the alert names another cause")
     wait_alert(other, "unreachable", "ticket")
     w.wait_heartbeat(since=killed + INTERVAL_S)
+    check_no_broken_link(other)
     leader.start()
     w.hooks.expect("resolved")
 
@@ -99,8 +105,31 @@ def partition(w):
     check(alert["title"].startswith(leader.name) and alert["severity"] == "ticket", alert)
     wait_alert(other, "unreachable", "ticket")
     time.sleep(INTERVAL_S)
+    check_no_broken_link(other)
     w.network.shape(leader)
     w.hooks.expect("resolved")
+
+
+def broken_link(w):
+    """Only the leader reaches both followers, so it must stay, and stay the leader."""
+    def risks(asked, node):
+        return [risk["code"] for risk in json.loads(asked.ctl("node", "ok-to-stop", node.name, "--json", ok=False).stdout)["risks"]]
+    leader = w.cluster.leader()
+    a, b = (n for n in w.cluster.nodes if n is not leader)
+    w.network.cut(a, b)
+    alert = w.hooks.expect("firing", "link-broken")
+    check(alert["severity"] == "ticket", alert)
+    say_alert("link-broken", "ticket")
+    for node in w.cluster.nodes:
+        wait_problem(node, "link-broken")
+        check("quorum" in risks(node, leader), f"{node.name} lets the only node stop that reaches the others")
+    check(risks(leader, a) == risks(a, a) == risks(a, b) == [], "a node at the end of the broken link may not stop")
+    for words in ("leader", "transfer", a.name), ("node", "remove", leader.name, "--yes"):
+        said = leader.ctl(*words, ok=False)
+        check(said.returncode and "link" in said.stderr, f"{words}: {said}")
+    w.network.cut(a, b, False)
+    w.hooks.expect("resolved")
+    check(risks(a, leader) == [], "the leader may not stop after the repair")
 
 
 def quorum_loss(w):
@@ -139,7 +168,7 @@ def run(t):
     w, periods = World(t), {}
     w.wait_heartbeat()
     check(w.cluster.nodes[0].ctl("alert", "test").stdout.count("accepted") == 2, "the test lacks the heartbeat")
-    for incident in node_loss, partition, quorum_loss, dead_balancer, all_stopped:
+    for incident in node_loss, partition, broken_link, quorum_loss, dead_balancer, all_stopped:
         began = time.time()
         incident(w)
         wait_sent(*w.cluster.nodes)
@@ -154,6 +183,6 @@ def run(t):
         reported, felt = seconds_within(spans, *period), seconds_within(w.client.outages(), *period)
         t.say(f"{incident.__name__}: not up for {reported:.1f} s by the report, and {felt:.1f} s by the client")
         check(abs(reported - felt) <= 2 * INTERVAL_S, f"the report disagrees about {period}: {result['incidents']}")
-        check(incident in (node_loss, partition) or felt > 2 * INTERVAL_S, "the client has noticed no outage")
+        check(incident in (node_loss, partition, broken_link) or felt > 2 * INTERVAL_S, "the client has noticed no outage")
     for what, began in w.restarts.items():
         t.say(f"the client is served {min(when for when in w.client.served if when > began) - began:.1f} s after the start of {what}")

@@ -196,8 +196,8 @@ def narrow_link(site):
     check(all(readiness(node) == (200, 200) for node in site.voters), "a voter is not ready")
     behind = site.row()["lag_bytes"]
     wait_for(lambda: site.row()["lag_bytes"] <= behind - 3 * size, 60, lambda: f"no bodies arrive: {site.row()}", every=0.3)
-    found = site.link_problems("body-link-stalled")
-    check(not found, f"a busy link counts as stalled: {found}")
+    found = site.link_problems("body-link-stalled") + site.link_problems("link-broken")
+    check(not found, f"a busy link counts as stalled or broken: {found}")
     site.network.shape(site.standby)
     wait_members_ok(site.near)
     wait_for(lambda: (site.row()["lag_ms"], site.row()["lag_bytes"]) == (0, 0), 30, lambda: f"the lag stays: {site.row()}", every=0.3)

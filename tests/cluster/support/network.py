@@ -5,6 +5,7 @@
     network.start()
     network.shape(far, BODIES, cut=True)
     network.shape(far)                      # fast again
+    network.cut(a, b)                       # only the links between these two
 """
 import asyncio
 import collections
@@ -35,6 +36,7 @@ def open_files(pid):
 class Network:
     def __init__(self, t, cluster):
         self.cluster, self.shapes, self.busy_until, self.carriers = cluster, {}, {}, set()
+        self.cut_pairs = set()
         self.loop = asyncio.new_event_loop()
         self.servers, base = [], free_base(2 * len(cluster.nodes) + 2)
         for node in cluster.nodes:
@@ -57,6 +59,9 @@ class Network:
         """Applies to the connections between this node and all others: to those of one link, or of both."""
         for each in (CONTROL, BODIES) if link is None else (link,):
             self.shapes[node.name, each] = Shape(**how)
+
+    def cut(self, a, b, cut=True):
+        (self.cut_pairs.add if cut else self.cut_pairs.discard)(frozenset((a.name, b.name)))
 
     def end(self):
         async def close():
@@ -95,6 +100,8 @@ class Network:
 
     def shape_of(self, source, target, link):
         """(shape, the direction whose capacity is used)"""
+        if frozenset((source.name, target.name)) in self.cut_pairs:
+            return Shape(cut=True), None
         for node in source, target:
             shape = self.shapes.get((node.name, link), Shape())
             if shape != Shape():
