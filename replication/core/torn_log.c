@@ -143,6 +143,5 @@ void torn_log_problems(struct replication *r, struct conditions *out)
 {
     if (r->torn.active && core_leader(r) == 0)
         condition_add(out, CONDITION_TORN_LOG,
-                      "the end of its Raft log was damaged, so it votes only when it has heard from every voter: "
-                      "start the other voters");
+                      "the end of its Raft log was damaged, so it votes only when it has heard from every voter");
 }

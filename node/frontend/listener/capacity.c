@@ -64,5 +64,5 @@ void listeners_problems(struct listeners *l, struct conditions *out)
     if (now_ms < l->full_until_ms)
         condition_add(out, CONDITION_CONNECTION_LIMIT, "it refuses clients at its limit of %u connections", max);
     if (now_ms < l->scarce_until_ms)
-        condition_add(out, CONDITION_FILE_LIMIT, "it is running out of file descriptors: raise LimitNOFILE");
+        condition_add(out, CONDITION_FILE_LIMIT, "it is running out of file descriptors");
 }

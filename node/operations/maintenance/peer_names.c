@@ -125,9 +125,7 @@ static void overrides_check(struct store_view *v, struct slice overrides)
 static void problem_add(const struct finding *f, struct conditions *out)
 {
     if (f->severity != RESOLVED)
-        condition_add(out, CONDITION_PEER_NAME_LOOKUP,
-                      "it %s the host name of %s (%s), and %s: check the DNS record and the name servers in "
-                      "/etc/resolv.conf",
+        condition_add(out, CONDITION_PEER_NAME_LOOKUP, "it %s the host name of %s (%s), and %s",
                       f->severity == SLOW ? "is slow to resolve" : "cannot resolve", f->member, f->why,
                       f->severity == UNKNOWN ? "knows no address for it" : "uses its last known address");
 }

@@ -60,9 +60,7 @@ int plain_backups_run(struct background_job *job)
         if (had_plain_points && !found.has_plain_points)
             (void)backup_directory_flag_set(job->services, &d, "plain_left", false, nullptr); /* the next run retries */
         if (found.is_plain && !found.plain_is_chosen && job->conditions.n == 0)
-            condition_add(&job->conditions, CONDITION_BACKUP_NOT_ENCRYPTED,
-                          "the backup in %.200s is not encrypted: back up to it with --key-to FILE to encrypt it, "
-                          "or with --plain to keep it so",
+            condition_add(&job->conditions, CONDITION_BACKUP_NOT_ENCRYPTED, "the backup in %.200s is not encrypted",
                           d.folder);
     }
     json_decref(all);

@@ -298,13 +298,11 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct c
         condition_add(out, CONDITION_BACKUP_FAILING, "message bodies that the last backup on %s lacks: %lld",
                       json_get_text(last, "node"), json_get_int(last, "lost"));
     if (newest && !backup_node_is_member(s, newest))
-        condition_add(out, CONDITION_BACKUP_NODE_REMOVED,
-                      "the newest backup is on %s, which was removed or replaced: back up on another node",
+        condition_add(out, CONDITION_BACKUP_NODE_REMOVED, "the newest backup is on %s, which was removed or replaced",
                       json_get_string(newest, "node"));
     else if (newest && (overdue_ms ? backup_age_ms(s) >= overdue_ms
                                    : series_has_stopped(newest, replication_trusted_ms(s->replication))))
-        condition_add(out, CONDITION_BACKUP_STALE,
-                      "the %s backups on %s have stopped: see journalctl -u merlion-backup there",
+        condition_add(out, CONDITION_BACKUP_STALE, "the %s backups on %s have stopped",
                       overdue_ms ? "regular" : "daily", json_get_string(newest, "node"));
     json_decref(directories);
     json_decref(damage);

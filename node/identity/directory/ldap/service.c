@@ -430,8 +430,7 @@ void ldap_service_tick(struct ldap_service *service, struct conditions *out)
     }
     pthread_mutex_unlock(&service->lock);
     if (confirmed)
-        condition_add(out, CONDITION_DIRECTORY_UNAVAILABLE,
-                      "it cannot check passwords with a directory: run mailctl directory test on that node");
+        condition_add(out, CONDITION_DIRECTORY_UNAVAILABLE, "it cannot check passwords with a directory");
 }
 
 uint64_t ldap_service_failing_account(struct ldap_service *service)

@@ -180,8 +180,7 @@ static void sweep(uv_timer_t *timer)
 void oidc_service_problems(struct oidc_service *s, struct conditions *out)
 {
     if (atomic_load(&s->has_problem))
-        condition_add(out, CONDITION_OIDC_PROVIDER_FAILING,
-                      "requests to an OpenID provider fail: run mailctl oidc test on that node");
+        condition_add(out, CONDITION_OIDC_PROVIDER_FAILING, "requests to an OpenID provider fail");
 }
 
 /* ---- checks ---- */

@@ -115,13 +115,11 @@ void directory_sync_problems(struct directory_sync *d, struct conditions *proble
 {
     struct totals t = totals_get(d);
     if (t.stale)
-        condition_add(problems, CONDITION_DIRECTORY_SYNC_STALE,
-                      "the directory sync of %zu domain%s is stale: see mailctl directory status", t.stale,
+        condition_add(problems, CONDITION_DIRECTORY_SYNC_STALE, "the directory sync of %zu domain%s is stale", t.stale,
                       t.stale == 1 ? "" : "s");
     if (t.held)
-        condition_add(problems, CONDITION_DIRECTORY_SYNC_HELD,
-                      "the directory sync of %zu domain%s holds removals: see mailctl directory status", t.held,
-                      t.held == 1 ? "" : "s");
+        condition_add(problems, CONDITION_DIRECTORY_SYNC_HELD, "the directory sync of %zu domain%s holds removals",
+                      t.held, t.held == 1 ? "" : "s");
 }
 
 /* ---- mailctl directory status ---- */

@@ -251,8 +251,7 @@ void checks_problem(const struct checks *c, struct conditions *out)
                       "the virus scanner does not scan a message of %u MB, which is deferred",
                       (unsigned)(c->unscanned_bytes >> 20) + 1);
     if (dns_resolvers_are_down()) /* the queue's lookups count too */
-        condition_add(out, CONDITION_RESOLVER_UNAVAILABLE,
-                      "no DNS resolver answers: check [queue] resolvers in maild.conf, or /etc/resolv.conf");
+        condition_add(out, CONDITION_RESOLVER_UNAVAILABLE, "no DNS resolver answers");
     else if (lists_are_silent(c))
         condition_add(out, CONDITION_BLOCKLIST_UNAVAILABLE,
                       "a DNS blocklist gives this node's resolver no valid response");
