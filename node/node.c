@@ -21,6 +21,7 @@
 #include "node/core/cluster/crash_sync.h"
 #include "node/core/cluster/debts.h"
 #include "node/core/cluster/names.h"
+#include "node/core/cluster/disruption_0_8.h"
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/config/shared.h"
 #include "node/core/crash/blocks.h"
@@ -161,7 +162,7 @@ static void told(void *arg, uint64_t member, struct slice bytes)
         debts_told(n->services.limits, rest, clock_steady_ms());
         break;
     case TELL_REPACK:
-        repacker_told(n->repacker, member, rest);
+        repack_claims_told(repacker_claims(n->repacker), member, rest);
         break;
     case TELL_QUESTION:
     case TELL_HEARD:

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/log_output.h"
 #include "node/transfer/backup/schedule.h"
-#include "node/core/cluster/turn.h"
+#include "node/core/cluster/disruption.h"
 #include "node/identity/directory/oidc/service.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/frontend/listener/capacity.h"
@@ -46,7 +46,7 @@ static void leader_problems(const struct node *n, const struct replication_now *
 {
     if (now->clock_known) {
         backup_schedule_problems(&n->services, out);
-        turn_problems(&n->services, out);
+        disruption_conditions(&n->services, out);
     }
     if (n->stopped_users)
         condition_add(out, CONDITION_SENDING_SUSPENDED, "users whose sending is suspended: %llu",

@@ -96,12 +96,14 @@ ADMIN_OPERATION(node_ok_to_stop, 1605, ok_to_stop,
     .looks = true,
     .summary = "Check whether a node can be stopped without an outage",
     .about = "Exits with 0 if the other nodes can do without this one now, and with 1 if stopping it has one of these risks:\n\n"
-             "  quorum    no majority of the voters would be left\n"
-             "  zones     writes need two zones (`acknowledge.zones`), and no second one would be left\n"
-             "  clients   no other node serves clients, or only one that fails its self-test\n"
-             "  bodies    no other node is up to date and has all message bodies\n"
-             "  balancer  no other load balancer can take over from the one on its machine, or clients get to no other node\n"
-             "  drill     a failover drill is running\n\n"
+             "  quorum       no majority of the voters would be left\n"
+             "  zones        writes need two zones (`acknowledge.zones`), and no second one would be left\n"
+             "  clients      no other node serves clients, or only one that fails its self-test\n"
+             "  bodies       no other node is up to date and has all message bodies\n"
+             "  balancer     no other load balancer can take over from the one on its machine, or clients get to no other node\n"
+             "  drill        a failover drill is running\n"
+             "  restart      a rolling restart is running\n"
+             "  maintenance  another node has the maintenance turn\n\n"
              "Nodes that are down, draining, syncing or out of disk space do not count. The answer reserves nothing, so "
              "stop one node at a time, and ask again before the next. `mailctl cluster restart` does that for a restart.",
     .manual = "guide/failover.md",

@@ -1,6 +1,6 @@
 /* mailctl cluster drill: starts, shows and cancels a failover drill (node/operations/drill/drill.h). Main loop. */
+#include "node/admin/cluster/lock.h"
 #include "node/admin/common/preview.h"
-#include "node/admin/steps.h"
 #include "node/operations/balancers/ways.h"
 #include "node/operations/drill/plan.h"
 
@@ -22,39 +22,30 @@ static void answer(struct admin_call *c, const json_t *run)
 
 /* ---- starting ---- */
 
-/* *run_r is as from admin_own, and e has the refusal, if any. False: the call has failed. */
-static bool plan_make(struct admin_call *c, json_t **run_r, struct slice *stored_r, struct err_detail *e)
+/* As from admin_own. NULL: the call has failed. A preview also needs the plan of a drill that is not safe. */
+static json_t *plan_make(struct admin_call *c, bool must_be_safe)
 {
     struct services *s = c->host->services;
     struct store_view *v = admin_status_view(c);
+    struct err_detail e;
+    json_t *run;
     if (!v)
-        return false;
+        return NULL;
     const struct drill_scene scene = {s, c->host->config, v, &c->status, ways_view(s->ways)};
-    json_decref(drill_record_read(v, admin_arena(c), stored_r));
-    int rc = drill_plan(&scene, arg(c, "zone"), c->principal.name, run_r, e);
-    if (!admin_own(c, *run_r))
-        admin_fail(c, rc, "see: mailctl node list", "%s", e->text);
-    else if (rc == 0)
-        e->text[0] = 0;
-    return *run_r != NULL;
+    const int rc = drill_plan(&scene, arg(c, "zone"), c->principal.name, &run, &e);
+    if (!admin_own(c, run))
+        admin_fail(c, rc, "see: mailctl node list", "%s", e.text);
+    else if (rc && must_be_safe)
+        admin_fail(c, ERR_CONFLICT, "nothing was changed; see: mailctl status", "a drill is not safe now: %s", e.text);
+    return c->has_ended ? NULL : run;
 }
 
 ADMIN_COROUTINE(drill_start)
 {
-    json_t *run;
-    struct slice stored;
-    struct err_detail refusal;
-    struct setting_command set;
-    if (!plan_make(c, &run, &stored, &refusal))
-        return;
-    if (refusal.text[0]) {
-        admin_fail(c, ERR_CONFLICT, "nothing was changed; see: mailctl status", "a drill is not safe now: %s",
-                   refusal.text);
-        return;
-    }
-    drill_record_command(run, stored, admin_arena(c), &set);
-    if (admin_commit(c, &set.command, "state", "see: mailctl cluster drill status"))
-        answer(c, run);
+    DISRUPTION(lock);
+    for (json_t *run; lock_read(c, &lock) && lock_is_available(c, &lock) && (run = plan_make(c, true));)
+        if (lock_commit(c, &lock, DISRUPTION_DRILL, run))
+            answer(c, run);
 }
 
 /* Takes the reference to the title. */
@@ -66,13 +57,10 @@ static void effect_add(struct admin_call *c, struct preview *p, const char *code
 
 ADMIN_COROUTINE(drill_foresee)
 {
-    json_t *run;
-    struct slice stored;
-    struct err_detail refusal;
+    const json_t *run = plan_make(c, false), *step;
     struct preview p = {0};
-    const json_t *step;
     size_t moves = 0, stops = 0, seconds = 0;
-    if (!plan_make(c, &run, &stored, &refusal))
+    if (!run)
         return;
     for (size_t i = 0; (step = json_array_get(json_object_get(run, "steps"), i)); i++) {
         bool is_away = json_member_is(step, "kind", "away");
@@ -105,8 +93,8 @@ static void drill_status(struct admin_call *c)
     const bool is_named = admin_arg_given(&c->request, "number");
     if (!v)
         return;
-    json_t *run = is_named ? drill_record_find(v, (json_int_t)admin_arg_size(&c->request, "number"))
-                           : drill_record_read(v, NULL, NULL);
+    json_t *run =
+        is_named ? drill_record_find(v, (json_int_t)admin_arg_size(&c->request, "number")) : drill_record_read(v);
     if (run)
         answer(c, run);
     else if (is_named)
@@ -126,23 +114,8 @@ static void drill_list(struct admin_call *c)
 
 ADMIN_COROUTINE(drill_cancel)
 {
-    struct slice stored;
-    struct setting_command set;
-    struct admin_outcome outcome;
-    for (struct store_view *v; admin_sync(c) && (v = admin_view(c));) {
-        json_t *run = admin_own(c, drill_record_read(v, admin_arena(c), &stored));
-        if (!drill_is_running(run)) {
-            drill_status(c);
-            return;
-        }
-        drill_end(run, "canceled", json_sprintf("canceled by %s", c->principal.name), admin_now_ms(c));
-        drill_record_command(run, stored, admin_arena(c), &set);
-        int rc = admin_try(c, &set.command, &outcome);
-        if (rc && rc != ERR_CONFLICT) { /* a conflict is a node's step */
-            admin_fail(c, rc, "run the command again", "%s", outcome.why.text);
-            return;
-        }
-    }
+    if (lock_cancel(c, DISRUPTION_DRILL))
+        drill_status(c);
 }
 
 ADMIN_COROUTINE(drill_clear)

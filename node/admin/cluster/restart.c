@@ -1,27 +1,12 @@
 /* mailctl cluster restart: starts, shows and cancels a rolling restart (node/core/cluster/rolling_restart.h). Main loop. */
-#include "base/json.h"
 #include "base/utc.h"
-#include "node/admin/steps.h"
+#include "node/admin/cluster/lock.h"
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/cluster/stop_risks.h"
-#include "node/core/cluster/turn.h"
 #include "node/core/cluster/zones.h"
 #include "node/core/settings/settings.h"
-#include "node/operations/drill/record.h"
 
 enum { SETTLE_S = 5, STEP_TIMEOUT_S = 600, SECONDS_MAX = 86400 };
-
-/* *run_r is as from admin_own. False: the call has failed. */
-static bool record_get(struct admin_call *c, bool must_exist, json_t **run_r, struct slice *stored_r)
-{
-    struct store_view *v = admin_sync(c) ? admin_view(c) : NULL;
-    if (!v)
-        return false;
-    *run_r = admin_own(c, restart_record_read(v, admin_arena(c), stored_r));
-    if (must_exist && !*run_r)
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl cluster restart --help", "no rolling restart has been started");
-    return !must_exist || *run_r;
-}
 
 /* ---- the result ---- */
 
@@ -67,18 +52,18 @@ static void answer(struct admin_call *c, json_t *run)
     const char *error = json_get_string(run, "error");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
-        const char *state = json_get_string(row, "state");
         json_object_del(row, "id");
         json_object_del(row, "boot");
-        if (!restart_is_running(run) && state && strcmp(state, "restarting") == 0)
+        if (!disruption_is_running(run) && json_member_is(row, "state", "restarting"))
             json_object_set_new(row, "detail", json_string("when the run ended; for now, see mailctl status"));
     }
+    disruption_holder_remove(run);
     const char *zones = zones_change_note(c->host->services, "", ""); /* a restart can change a node's zone */
     if (zones)
         admin_note(run, json_string(zones));
     if (error)
         admin_note(run, json_sprintf("Stopped: %s", error));
-    if (!restart_is_running(run))
+    if (!disruption_is_running(run))
         pause_add(c, run);
     admin_ok(c, json_incref(run));
 }
@@ -119,19 +104,6 @@ static bool replicas_pass(struct admin_call *c, bool (*passes)(struct admin_call
     return true;
 }
 
-static bool other_work_is_over(struct admin_call *c, struct store_view *v)
-{
-    const json_t *turn = admin_own(c, turn_read(v));
-    if (turn)
-        admin_fail(c, ERR_CONFLICT, "see: mailctl node turn status", "%s is in maintenance",
-                   json_get_text(turn, "name"));
-    else if (drill_is_running(admin_own(c, drill_record_read(v, NULL, NULL))))
-        admin_fail(c, ERR_CONFLICT, "wait for it, or run: mailctl cluster drill cancel", "a failover drill is running");
-    else
-        return true;
-    return false;
-}
-
 static json_int_t seconds_of(const struct admin_call *c, const char *name, json_int_t by_default)
 {
     return admin_arg_given(&c->request, name) ? (json_int_t)admin_arg_size(&c->request, name) : by_default;
@@ -157,57 +129,35 @@ static json_t *record_new(struct admin_call *c, struct store_view *v)
 
 ADMIN_COROUTINE(restart_start)
 {
-    json_t *run;
-    struct slice stored;
+    DISRUPTION(lock);
     json_int_t timeout_s = seconds_of(c, "step_timeout", STEP_TIMEOUT_S);
-    if (seconds_of(c, "settle", 0) > SECONDS_MAX || timeout_s < 1 || timeout_s > SECONDS_MAX) {
+    if (seconds_of(c, "settle", 0) > SECONDS_MAX || timeout_s < 1 || timeout_s > SECONDS_MAX)
         admin_fail(c, ERR_INVALID, NULL, "--settle may be 0 to %d seconds, and --step-timeout 1 to %d", SECONDS_MAX,
                    SECONDS_MAX);
-        return;
+    while (lock_read(c, &lock) && lock_is_available(c, &lock)) {
+        struct store_view *v = admin_status_view(c);
+        json_t *run = v && replicas_pass(c, member_answers) && replicas_pass(c, member_admit) ? record_new(c, v) : NULL;
+        if (run && lock_commit(c, &lock, DISRUPTION_RESTART, run))
+            answer(c, run);
     }
-    if (!record_get(c, false, &run, &stored))
-        return;
-    if (restart_is_running(run)) {
-        admin_fail(c, ERR_CONFLICT, "see: mailctl cluster restart status", "a rolling restart is already running");
-        return;
-    }
-    struct store_view *v = admin_status_view(c);
-    if (!v || !other_work_is_over(c, v) || !replicas_pass(c, member_answers) || !replicas_pass(c, member_admit))
-        return;
-    run = record_new(c, v);
-    struct setting_command set;
-    restart_record_command(run, stored, admin_arena(c), &set);
-    if (admin_commit(c, &set.command, "state", "see: mailctl cluster restart status"))
-        answer(c, run);
 }
 
 ADMIN_COROUTINE(restart_status)
 {
-    json_t *run;
-    struct slice stored;
-    if (record_get(c, true, &run, &stored))
+    DISRUPTION(lock);
+    if (!lock_read(c, &lock))
+        return;
+    json_t *run = admin_own(c, disruption_record(&lock, DISRUPTION_RESTART));
+    if (run)
         answer(c, run);
+    else
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl cluster restart --help", "no rolling restart has been started");
 }
 
 ADMIN_COROUTINE(restart_cancel)
 {
-    json_t *run;
-    struct slice stored;
-    struct setting_command set;
-    struct admin_outcome outcome;
-    while (record_get(c, true, &run, &stored)) {
-        if (!restart_is_running(run)) {
-            answer(c, run);
-            return;
-        }
-        restart_end(run, "canceled", admin_now_ms(c));
-        restart_record_command(run, stored, admin_arena(c), &set);
-        int rc = admin_try(c, &set.command, &outcome);
-        if (rc && rc != ERR_CONFLICT) { /* a conflict is a node's step */
-            admin_fail(c, rc, "run the command again", "%s", outcome.why.text);
-            return;
-        }
-    }
+    if (lock_cancel(c, DISRUPTION_RESTART))
+        restart_status_steps(c);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

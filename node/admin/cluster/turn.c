@@ -1,53 +1,33 @@
-/* mailctl node turn: takes, returns, shows and cancels the maintenance turn (node/core/cluster/turn.h). Main loop. */
-#include "node/core/cluster/turn.h"
-
+/* mailctl node turn: takes, returns, shows and cancels the maintenance turn, which is a kind of the disruption lock
+ * (node/core/cluster/disruption.h): the right to take one node's machine away, which merlion-maintain(8) holds during its work and
+ * across a reboot. The lock's `state` is that of the member before its drain. Main loop. */
 #include "base/clock.h"
-#include "base/json.h"
-#include "node/admin/steps.h"
+#include "node/admin/cluster/lock.h"
 #include "node/core/cluster/problems.h"
-#include "node/core/cluster/rolling_restart.h"
 #include "node/core/cluster/stop_risks.h"
 #include "node/core/runtime/installed.h"
-#include "node/operations/drill/record.h"
 #include "node/operations/readiness/drift.h"
 #include "node/operations/readiness/readiness.h"
 
 enum { POLL_MS = 250, DRAIN_MS = 20000, SETTLE_MS = 10000, EXPECT_MINUTES = 30, MINUTES_MAX = 10080 };
 
-struct look {
-    json_t *turn; /* as from admin_own; NULL: it is free */
-    struct slice stored;
-    bool is_own;
-};
-
-/* Returns a view after a read barrier, or NULL if the call has failed. */
-static struct store_view *look_take(struct admin_call *c, struct look *l)
+static bool has_turn(const struct disruption *lock)
 {
-    struct store_view *v = admin_sync(c) ? admin_view(c) : NULL;
-    struct replication_now now;
-    if (!v)
-        return NULL;
-    replication_now(c->host->services->replication, &now);
-    *l = (struct look){.turn = admin_own(c, turn_read(v))};
-    l->is_own = l->turn && json_get_u64(l->turn, "id") == now.id;
-    if (store_setting_get(v, SLICE_LITERAL(TURN_SETTING), &l->stored) == 0)
-        l->stored = arena_copy(admin_arena(c), l->stored);
-    return v;
+    return lock->kind == DISRUPTION_MAINTENANCE && lock->is_own;
 }
 
-/* turn NULL: frees it. */
-static bool turn_write(struct admin_call *c, const struct look *l, const json_t *turn)
-{
-    struct setting_command set;
-    turn = turn ? turn : admin_own(c, json_pack("{s:I}", "ended_ms", (json_int_t)admin_now_ms(c)));
-    setting_swap_command(&set, TURN_SETTING, turn, l->stored, admin_arena(c));
-    return admin_commit(c, &set.command, "name", "see: mailctl node turn status");
-}
-
+/* turn: NULL if it is free. */
 static json_t *turn_describe(const json_t *turn, bool is_own)
 {
     return json_pack("{s:O?, s:b, s:O?, s:O?}", "holder", json_object_get(turn, "name"), "self", is_own, "started_ms",
                      json_object_get(turn, "started_ms"), "deadline_ms", json_object_get(turn, "deadline_ms"));
+}
+
+ADMIN_COROUTINE(turn_status)
+{
+    DISRUPTION(lock);
+    if (lock_read(c, &lock))
+        admin_ok(c, turn_describe(lock.kind == DISRUPTION_MAINTENANCE ? lock.held : NULL, has_turn(&lock)));
 }
 
 /* Asks all members. NULL: the call has failed. */
@@ -62,19 +42,6 @@ static const struct member_status *self_get(struct admin_call *c)
 }
 
 /* ---- taking ---- */
-
-static bool is_free(struct admin_call *c, struct store_view *v, const struct look *l)
-{
-    if (l->turn && !l->is_own)
-        admin_fail(c, ERR_CONFLICT, "see: mailctl node turn status", "%s has the turn", json_get_text(l->turn, "name"));
-    else if (restart_is_running(admin_own(c, restart_record_read(v, admin_arena(c), &(struct slice){0}))))
-        admin_fail(c, ERR_CONFLICT, "see: mailctl cluster restart status", "a rolling restart is running");
-    else if (drill_is_running(admin_own(c, drill_record_read(v, NULL, NULL))))
-        admin_fail(c, ERR_CONFLICT, "see: mailctl cluster drill status", "a failover drill is running");
-    else
-        return true;
-    return false;
-}
 
 static json_t *config_try(const struct admin_call *c)
 {
@@ -125,23 +92,21 @@ ADMIN_COROUTINE(turn_take)
 {
     const uint64_t minutes =
         admin_arg_given(&c->request, "expect") ? admin_arg_size(&c->request, "expect") : EXPECT_MINUTES;
-    if (minutes > MINUTES_MAX) {
+    DISRUPTION(lock);
+    if (minutes > MINUTES_MAX)
         admin_fail(c, ERR_INVALID, NULL, "--expect may be at most 7 days");
-        return;
+    while (lock_read(c, &lock) && (has_turn(&lock) || (lock_is_available(c, &lock) && can_start_again(c)))) {
+        const struct member_status *self = self_get(c);
+        if (!self || !is_safe(c, self))
+            return;
+        const json_int_t now_ms = admin_now_ms(c);
+        json_t *turn = admin_own(
+            c, has_turn(&lock) ? json_copy(lock.held)
+                               : json_pack("{s:s, s:I}", "state", problems_member_state(self), "started_ms", now_ms));
+        json_object_set_new(turn, "deadline_ms", json_integer(now_ms + (json_int_t)minutes * 60000));
+        if (lock_commit(c, &lock, DISRUPTION_MAINTENANCE, turn) && drain_await(c))
+            admin_ok(c, turn_describe(turn, true));
     }
-    struct look l;
-    struct store_view *v = look_take(c, &l);
-    const struct member_status *self = v && is_free(c, v, &l) && (l.is_own || can_start_again(c)) ? self_get(c) : NULL;
-    if (!self || !is_safe(c, self))
-        return;
-    const json_int_t now_ms = admin_now_ms(c);
-    json_t *turn =
-        admin_own(c, l.turn ? json_copy(l.turn)
-                            : json_pack("{s:I, s:s, s:s, s:I}", "id", (json_int_t)self->id, "name", self->name, "state",
-                                        problems_member_state(self), "started_ms", now_ms));
-    json_object_set_new(turn, "deadline_ms", json_integer(now_ms + (json_int_t)minutes * 60000));
-    if (turn_write(c, &l, turn) && drain_await(c))
-        admin_ok(c, turn_describe(turn, true));
 }
 
 /* ---- returning ---- */
@@ -165,33 +130,21 @@ static bool health_await(struct admin_call *c, const char *before)
 
 ADMIN_COROUTINE(turn_return)
 {
-    struct look l;
-    if (!look_take(c, &l))
-        return;
-    if (l.is_own && strcmp(json_get_text(l.turn, "state"), "draining") != 0)
-        c->host->undrain(c->host->node);
-    if (!l.is_own || (health_await(c, json_get_text(l.turn, "state")) && turn_write(c, &l, NULL)))
-        admin_ok(c, turn_describe(l.is_own ? NULL : l.turn, false));
+    DISRUPTION(lock);
+    while (lock_read(c, &lock) && has_turn(&lock)) {
+        if (!json_member_is(lock.held, "state", "draining"))
+            c->host->undrain(c->host->node);
+        if (health_await(c, json_get_text(lock.held, "state")) && lock_commit(c, &lock, DISRUPTION_MAINTENANCE, NULL))
+            admin_ok(c, turn_describe(NULL, false));
+    }
+    turn_status_steps(c);
 }
 
 ADMIN_COROUTINE(turn_cancel)
 {
-    struct look l;
-    if (!look_take(c, &l) || (l.turn && !turn_write(c, &l, NULL)))
-        return;
-    json_t *data = turn_describe(NULL, false);
-    if (l.turn)
-        admin_note(data,
-                   json_sprintf("%s had the turn. It stays drained until a restart, or mailctl node undrain there.",
-                                json_get_text(l.turn, "name")));
-    admin_ok(c, data);
-}
-
-ADMIN_COROUTINE(turn_status)
-{
-    struct look l;
-    if (look_take(c, &l))
-        admin_ok(c, turn_describe(l.turn, l.is_own));
+    json_t *data = lock_cancel(c, DISRUPTION_MAINTENANCE);
+    if (data && json_object_update_new(data, turn_describe(NULL, false)) == 0)
+        admin_ok(c, json_incref(data));
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -349,8 +349,8 @@ static void drill_suggest(struct admin_call *c, const json_t *status, json_t *re
     struct store_view *v = admin_view_if_possible(c);
     if (!v || json_array_size(json_object_get(status, "members")) < VOTERS_MIN)
         return;
-    const json_t *latest = admin_own(c, drill_record_read(v, NULL, NULL));
-    if (!json_member_is(latest, "state", "passed") && !drill_is_running(latest))
+    const json_t *latest = admin_own(c, drill_record_read(v));
+    if (!json_member_is(latest, "state", "passed") && !disruption_is_running(latest))
         admin_note(result,
                    json_sprintf("Suggested: rehearse failover%s with mailctl cluster drill",
                                 latest ? " again, as the last drill has not passed," : " before users depend on it,"));

@@ -1,31 +1,27 @@
 #include "node/admin/preview/stop_verdict.h"
 
-#include "node/operations/drill/record.h"
+#include "node/core/cluster/disruption.h"
 
 #include <stdio.h>
 
-static bool has_running_drill(const struct admin_call *c)
+/* A repack takes nothing away, and a maintenance turn is its holder's right to stop. */
+static bool is_at_risk(const struct disruption *lock, const struct member_status *m)
 {
-    struct store_view *v;
-    if (store_view_open(c->host->services->store, &v))
-        return false;
-    json_t *run = drill_record_read(v, NULL, NULL);
-    const bool is_running = drill_is_running(run);
-    json_decref(run);
-    store_view_close(&v);
-    return is_running;
+    return disruption_is_busy(lock) &&
+           (lock->kind != DISRUPTION_MAINTENANCE || json_get_u64(lock->held, "id") != m->id);
 }
 
 bool stop_verdict_add(struct admin_call *c, struct stop_risks *risks_r)
 {
-    static const char *const codes[STOP_RISKS] = {"quorum", "zones", "clients", "bodies", "balancer", "drill"};
+    static const char *const codes[STOP_RISKS] = {"quorum", "zones", "clients", "bodies", "balancer"};
+    DISRUPTION(lock);
     const struct member_status *m = stop_member_find(&c->status, admin_arg_string(&c->request, "name"));
     if (!m)
         return false;
     *risks_r = stop_risks_now(c->host->services, &c->status, m);
-    if (has_running_drill(c))
+    if (disruption_read(c->host->services, &lock) == 0 && is_at_risk(&lock, m))
         (void)snprintf(risks_r->texts[STOP_DRILL], sizeof risks_r->texts[0],
-                       "A failover drill may take another node away; wait for it, or run mailctl cluster drill cancel");
+                       "Another node may stop too, because %.200s; see mailctl cluster lock status", lock.why.text);
     bool is_ok = stop_risks_first(risks_r) == NULL;
     json_t *result = admin_result(c);
     json_object_update_new(result, json_pack("{s:s, s:b, s:[]}", "name", m->name, "ok_to_stop", is_ok, "risks"));
@@ -34,8 +30,9 @@ bool stop_verdict_add(struct admin_call *c, struct stop_risks *risks_r)
         const char *text = risks_r->texts[i];
         if (!text[0])
             continue;
-        json_array_append_new(json_object_get(result, "risks"),
-                              json_pack("{s:s, s:s}", "code", codes[i], "text", text));
+        json_array_append_new(
+            json_object_get(result, "risks"),
+            json_pack("{s:s, s:s}", "code", codes[i] ? codes[i] : json_get_text(lock.held, "kind"), "text", text));
         admin_note(result, json_sprintf("%s.", text));
     }
     return true;

@@ -1,8 +1,6 @@
 #include "node/core/cluster/rolling_restart.h"
 
 #include "base/clock.h"
-#include "base/json.h"
-#include "base/json_string.h"
 #include "base/log.h"
 #include "node/core/cluster/problems.h"
 #include "node/core/cluster/stop_risks.h"
@@ -11,23 +9,19 @@
 #include "node/core/runtime/installed.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
-#define RESTART_SETTING "member.restart"
 #define FIRST_RELEASE "0.8" /* that can run beside this one */
 
-enum { WAIT_MS = 2000, POLL_US = 200 * 1000 };
+enum { WAIT_MS = 2000 };
 
 struct restarter {
     struct services *services;
     const struct config *running;
     _Atomic bool is_due, keeps_certificate;
     /* The job's. */
-    struct waiter waiter;
+    struct disruption_follower follower;
     struct replication_status status;
-    int64_t ready_since_ms;    /* steady clock; 0: not ready */
-    bool is_following;         /* a run was under way in the last round */
-    struct err_detail failure; /* of the last run that this process has followed */
+    int64_t ready_since_ms; /* steady clock; 0: not ready */
 };
 
 /* ---- the record ---- */
@@ -51,30 +45,10 @@ static json_t *row_of(const json_t *run, uint64_t id)
     return NULL;
 }
 
-json_t *restart_record_read(struct store_view *v, struct arena *a, struct slice *stored_r)
-{
-    return setting_record(v, RESTART_SETTING, a, stored_r);
-}
-
-void restart_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r)
-{
-    setting_swap_command(command_r, RESTART_SETTING, run, stored, a);
-}
-
-bool restart_is_running(const json_t *run)
-{
-    return json_member_is(run, "state", "running");
-}
-
 void restart_deadline_renew(json_t *run, int64_t now_ms)
 {
     int64_t seconds = json_get_int(run, "step_timeout_s") + json_get_int(run, "settle_s");
     json_object_set_new(run, "deadline_ms", json_integer(now_ms + 1000 * seconds));
-}
-
-void restart_end(json_t *run, const char *state, int64_t now_ms)
-{
-    json_object_update_new(run, json_pack("{s:s, s:I}", "state", state, "ended_ms", (json_int_t)now_ms));
 }
 
 /* ---- steps: each may change the record, which is then written ---- */
@@ -88,10 +62,9 @@ static void row_move(struct restarter *r, json_t *run, json_t *row, const char *
 static void row_fail(struct restarter *r, json_t *run, json_t *row, const char *what)
 {
     const char *detail = json_get_text(row, "detail");
-    json_object_set_new(run, "error",
-                        json_sprintf("%s %s%s%s", json_get_text(row, "name"), what, *detail ? ": " : "", detail));
+    json_t *error = json_sprintf("%s %s%s%s", json_get_text(row, "name"), what, *detail ? ": " : "", detail);
     row_move(r, run, row, "failed");
-    restart_end(run, "failed", replication_clock_ms(r->services->replication));
+    disruption_end(run, "failed", error, replication_clock_ms(r->services->replication));
 }
 
 static void expire(struct restarter *r, json_t *run)
@@ -146,11 +119,11 @@ static bool installed_check(struct restarter *r, json_t *run, json_t *own)
 /* NULL: this node is stopping. */
 static const struct member_status *status_ask(struct restarter *r)
 {
-    status_wait(r->services, &r->waiter, WAIT_MS, &r->status);
+    status_wait(r->services, &r->follower.waiter, WAIT_MS, &r->status);
     return stop_member_find(&r->status, NULL);
 }
 
-static void turn_take(struct restarter *r, json_t *run, json_t *own, const struct replication_now *now)
+static void turn_take(struct restarter *r, json_t *run, json_t *own)
 {
     bool is_free = !row_in(run, "pending", NULL) && !row_in(run, "restarting", NULL);
     const struct member_status *self = is_free ? status_ask(r) : NULL;
@@ -163,7 +136,7 @@ static void turn_take(struct restarter *r, json_t *run, json_t *own, const struc
     if (risk || (self->leader && row_in(run, "checked", own)))
         return;
     if (installed_check(r, run, own)) { /* again: the files may have changed meanwhile */
-        json_object_set_new(own, "boot", json_integer((json_int_t)now->boot));
+        json_object_set_new(own, "boot", json_integer((json_int_t)r->follower.now.boot));
         row_move(r, run, own, "restarting");
     }
 }
@@ -178,92 +151,45 @@ static void return_report(struct restarter *r, json_t *run, json_t *own)
         json_object_set_new(own, "detail", json_string(state));
         return;
     }
-    if (!r->ready_since_ms)
+    if (!r->ready_since_ms || !r->follower.has_advanced)
         r->ready_since_ms = clock_steady_ms();
     json_object_update_new(own, json_pack("{s:s, s:s}", "version", MERLION_VERSION, "detail", ""));
     if (clock_steady_ms() - r->ready_since_ms < 1000 * json_get_int(run, "settle_s"))
         return;
     row_move(r, run, own, "done");
     if (!row_in(run, "checked", NULL))
-        restart_end(run, "done", replication_clock_ms(r->services->replication));
+        disruption_end(run, "done", NULL, replication_clock_ms(r->services->replication));
 }
 
-static void step(struct restarter *r, json_t *run, const struct replication_now *now)
+static void advance(void *state, json_t *run)
 {
-    json_t *own = row_of(run, now->id);
+    struct restarter *r = state;
+    json_t *own = row_of(run, r->follower.now.id);
     if (replication_clock_ms(r->services->replication) > json_get_int(run, "deadline_ms"))
         expire(r, run);
     else if (json_member_is(own, "state", "pending") && installed_check(r, run, own))
         row_move(r, run, own, "checked");
     else if (json_member_is(own, "state", "checked"))
-        turn_take(r, run, own, now);
-    else if (json_member_is(own, "state", "restarting") && json_get_u64(own, "boot") == now->boot)
+        turn_take(r, run, own);
+    else if (json_member_is(own, "state", "restarting") && json_get_u64(own, "boot") == r->follower.now.boot)
         r->is_due = true;
     else if (json_member_is(own, "state", "restarting"))
         return_report(r, run, own);
 }
 
-/* ---- the thread ---- */
+/* ---- the job ---- */
 
-/* After a conflict or any other failure, the next round decides again. */
-static void record_write(struct restarter *r, const json_t *run, struct slice stored, struct arena *a)
+static void ended(void *, const json_t *run)
 {
-    struct setting_command set;
-    struct err_detail e;
-    restart_record_command(run, stored, a, &set);
-    if (slice_eq(stored, slice_make(set.one.value.data, set.one.value.len)) ||
-        write_command(r->services, &r->waiter, &set.command, NULL, NULL, &e) || restart_is_running(run))
-        return;
     if (json_member_is(run, "state", "done"))
         log_event(LOG_INFO, "rolling restart done");
-    else
+    else if (json_member_is(run, "state", "failed"))
         log_event(LOG_ERROR, "rolling restart failed", LOG_S("why", json_get_text(run, "error")));
-}
-
-static json_t *record_get(struct restarter *r, struct arena *a, struct slice *stored_r)
-{
-    struct store_view *v;
-    if (store_view_open(r->services->store, &v))
-        return NULL;
-    json_t *run = restart_record_read(v, a, stored_r);
-    store_view_close(&v);
-    return run;
-}
-
-/* Returns whether a run was under way. Only then is a read barrier worth its cost. */
-static bool round_run(struct restarter *r)
-{
-    struct arena arena = {0};
-    struct slice stored = {0};
-    struct err_detail e;
-    struct replication_now now;
-    json_t *run = record_get(r, NULL, NULL);
-    bool was_running = restart_is_running(run);
-    if (was_running)
-        r->failure.text[0] = 0;
-    else if (r->is_following && json_member_is(run, "state", "failed"))
-        err_set(&r->failure, 0, "the rolling restart failed: %s", json_get_text(run, "error"));
-    r->is_following = was_running;
-    json_decref(run);
-    run = was_running && read_barrier_wait(r->services, WAIT_MS, &e) == 0 ? record_get(r, &arena, &stored) : NULL;
-    replication_now(r->services->replication, &now);
-    if (restart_is_running(run) && now.clock_known) {
-        step(r, run, &now);
-        record_write(r, run, stored, &arena);
-    } else {
-        r->ready_since_ms = 0;
-    }
-    json_decref(run);
-    arena_close(&arena);
-    return was_running;
 }
 
 static int work(struct background_job *job)
 {
-    struct restarter *r = job->state;
-    while (!r->is_due && !background_is_stopping(job) && round_run(r))
-        usleep(POLL_US);
-    job->work_error = r->failure;
+    disruption_follow(&((struct restarter *)job->state)->follower, job);
     return 0;
 }
 
@@ -277,8 +203,8 @@ struct restarter *restarter_new(struct services *s, const struct config *running
     struct restarter *r = mem_zalloc(sizeof *r);
     r->services = s;
     r->running = running;
-    waiter_init(&r->waiter);
-    r->waiter.wait_ms = WAIT_MS;
+    r->follower = (struct disruption_follower){DISRUPTION_RESTART, advance, ended, .write_tries = 1};
+    waiter_init(&r->follower.waiter);
     return r;
 }
 
@@ -290,7 +216,7 @@ bool restarter_is_due(const struct restarter *r)
 static void restarter_close(struct background_job *job)
 {
     struct restarter *r = job->state;
-    waiter_close(&r->waiter);
+    waiter_close(&r->follower.waiter);
     mem_free(r);
 }
 

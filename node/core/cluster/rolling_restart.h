@@ -1,5 +1,5 @@
-/* The rolling restart of `mailctl cluster restart`. It has no coordinator: its record is a replicated setting, and each node advances
- * its own row by compare-and-set. It therefore outlives any restart and any change of leader.
+/* The rolling restart of `mailctl cluster restart`. It has no coordinator: each node advances its own row of a replicated
+ * record (disruption.h). It therefore outlives any restart and any change of leader.
  *
  *   pending ──(the installed maild accepts maild.conf)──► checked ──(its turn, and ok to stop)──► restarting ──(ready)──► done
  *
@@ -7,25 +7,14 @@
  * has passed. The record is JSON, which nodes of different releases share: members may be added, and unknown ones are kept.
  *
  *   {state: running | done | failed | canceled, error, started_ms, ended_ms, deadline_ms, settle_s, step_timeout_s, allow_outage,
- *    probe_interval_s, nodes: [{id, name, state, version, installed, detail, boot}]} */
+ *    probe_interval_s, id, name, renewed, nodes: [{id, name, state, version, installed, detail, boot}]} */
 #ifndef NODE_CLUSTER_ROLLING_RESTART_H
 #define NODE_CLUSTER_ROLLING_RESTART_H
 
-#include "node/core/background/job.h"
-#include "node/core/cluster/setting.h"
+#include "node/core/cluster/disruption.h"
 
-#include <jansson.h>
-
-/* ---- the record: any thread ---- */
-
-/* A new reference; NULL if no run was ever started. stored_r, which may be NULL, gets the setting's bytes, in the arena. */
-json_t *restart_record_read(struct store_view *v, struct arena *a, struct slice *stored_r);
-/* The command that replaces the record, unless it is no longer `stored`. It points into the arena. */
-void restart_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r);
-bool restart_is_running(const json_t *run); /* run may be NULL */
-/* Gives the next step its time. */
+/* Gives the next step its time. Any thread. */
 void restart_deadline_renew(json_t *run, int64_t now_ms);
-void restart_end(json_t *run, const char *state, int64_t now_ms);
 
 /* ---- this node's part: a thread of its own, started and stopped by the main thread while replication runs ---- */
 

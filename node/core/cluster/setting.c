@@ -52,12 +52,27 @@ void setting_command(struct setting_command *s, const char *name, struct slice v
     setting_command_add(s, name, value);
 }
 
-void setting_swap_command(struct setting_command *s, const char *name, const json_t *record, struct slice stored,
-                          struct arena *a)
+static void last_expect(struct setting_command *s, struct slice stored)
 {
-    size_t size = json_dumpb(record, NULL, 0, JSON_COMPACT);
+    s->list[s->op.n_set - 1]->has_expected = true;
+    s->list[s->op.n_set - 1]->expected = binary_of(stored);
+}
+
+void setting_swap_command(struct setting_command *s, const char *name, struct slice value, struct slice stored)
+{
+    setting_command(s, name, value);
+    last_expect(s, stored);
+}
+
+void setting_swap_add(struct setting_command *s, const char *name, struct slice value, struct slice stored)
+{
+    setting_command_add(s, name, value);
+    last_expect(s, stored);
+}
+
+struct slice setting_record_text(const json_t *record, struct arena *a)
+{
+    const size_t size = json_dumpb(record, nullptr, 0, JSON_COMPACT);
     char *text = arena_alloc(a, size);
-    setting_command(s, name, slice_make(text, json_dumpb(record, text, size, JSON_COMPACT)));
-    s->one.has_expected = true;
-    s->one.expected = (ProtobufCBinaryData){stored.n, (uint8_t *)(uintptr_t)stored.p};
+    return slice_make(text, json_dumpb(record, text, size, JSON_COMPACT));
 }

@@ -30,8 +30,11 @@ struct setting_command {
 void setting_command(struct setting_command *s, const char *name, struct slice value);
 /* Changes a further setting with the same command. */
 void setting_command_add(struct setting_command *s, const char *name, struct slice value);
-/* Compare-and-set of a JSON record: it fails with ERR_CONFLICT unless the setting still is `stored`. It points into the arena. */
-void setting_swap_command(struct setting_command *s, const char *name, const json_t *record, struct slice stored,
-                          struct arena *a);
+/* Compare-and-set: the command fails with ERR_CONFLICT unless the setting still is `stored`. */
+void setting_swap_command(struct setting_command *s, const char *name, struct slice value, struct slice stored);
+/* The same for a further setting. */
+void setting_swap_add(struct setting_command *s, const char *name, struct slice value, struct slice stored);
+/* A JSON record as a setting's value, in the arena. */
+struct slice setting_record_text(const json_t *record, struct arena *a);
 
 #endif

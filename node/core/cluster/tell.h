@@ -13,7 +13,7 @@ enum tell_kind {
     TELL_ANSWER,
     TELL_GREYS,       /* node/transport/inbound/checks/checks.h: who sent mail that nobody answers for */
     TELL_LIMITS,      /* node/core/cluster/debts.h: how much was done of what has a limit */
-    TELL_REPACK = 12, /* node/operations/maintenance/repack.h: a node has or wants the turn to repack */
+    TELL_REPACK = 12, /* node/core/cluster/disruption_0_8.h: a node has or wants the turn to repack */
 };
 /* Gives it to a member; 0: to all others. At most REPLICATION_TELL_MAX long. */
 typedef void tell_function(void *arg, uint64_t member, struct slice bytes);

@@ -1,109 +1,46 @@
-#include "node/operations/drill/machine.h"
-
+/* What a failover drill does to its own node: to the load balancer, which belongs to the main thread, and to the process. */
 #include "base/clock.h"
 #include "node/operations/balancers/ways.h"
+#include "node/operations/drill/steps.h"
 #include "node/operations/monitor/probe.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { GIVE_MS = 3000, LEAVE_MS = 15000, CRASH_US = 300 * 1000, TICK_WAIT_MS = 2000, POLL_US = 10 * 1000 };
+enum { GIVE_MS = 3000, LEAVE_MS = 15000, TICK_WAIT_MS = 2000, POLL_US = 10 * 1000 };
 
-void drill_machine_init(struct drill_machine *m)
+void drill_machine_tick(struct drill *d)
 {
-    *m = (struct drill_machine){0};
-    pthread_mutex_init(&m->lock, NULL);
-}
-
-void drill_machine_close(struct drill_machine *m)
-{
-    json_decref(m->balancers);
-    pthread_mutex_destroy(&m->lock);
-}
-
-void drill_machine_tick(struct drill_machine *m, const char *self, struct ways *ways, struct tls *tls)
-{
-    pthread_mutex_lock(&m->lock);
-    if (m->has_request) {
-        if (m->gives)
-            ways_address_give(ways, m->give_to[0] ? m->give_to : NULL, GIVE_MS);
-        if (m->gives && strcmp(m->give_to, self) == 0)
+    struct ways *ways = d->services->ways;
+    pthread_mutex_lock(&d->lock);
+    const struct drill_order *o = d->order;
+    if (o) {
+        ways_address_give(ways, o->give_to, GIVE_MS);
+        if (o->give_to && strcmp(o->give_to, d->config->name) == 0)
             ways_address_leave(ways, 0, false); /* the last drill may have ended a moment ago */
-        if (m->leaves)
-            ways_address_leave(ways, LEAVE_MS, m->has_failed);
-        if (m->crashes)
-            m->has_crashed = ways_balancer_crash(ways);
-        json_decref(m->balancers);
-        m->balancers = ways_view(ways) ? json_deep_copy(ways_view(ways)) : json_array();
-        m->has_only_self_signed = probe_is_self_signed(tls);
-        m->has_request = m->gives = m->leaves = m->crashes = false;
-        m->ticks++;
+        if (o->leaves)
+            ways_address_leave(ways, LEAVE_MS, o->has_failed);
+        d->has_crashed = o->crashes && ways_balancer_crash(ways);
+        json_decref(d->balancers);
+        d->balancers = ways_view(ways) ? json_deep_copy(ways_view(ways)) : json_array();
+        d->is_self_signed = probe_is_self_signed(d->tls);
+        d->order = NULL;
     }
-    pthread_mutex_unlock(&m->lock);
+    pthread_mutex_unlock(&d->lock);
 }
 
-/* Called with the lock, which it releases meanwhile. The wait is limited, because a node that stops no longer ticks. */
-static bool tick_await(struct drill_machine *m)
+/* The wait is limited, because a node that stops no longer ticks. */
+bool drill_machine_ask(struct drill *d, struct drill_order order)
 {
-    const uint64_t ticks = m->ticks;
-    m->has_request = true;
-    pthread_mutex_unlock(&m->lock);
-    for (int64_t until_ms = clock_steady_ms() + TICK_WAIT_MS; m->ticks == ticks && clock_steady_ms() < until_ms;)
+    d->order = &order;
+    for (int64_t until_ms = clock_steady_ms() + TICK_WAIT_MS; d->order && clock_steady_ms() < until_ms;)
         usleep(POLL_US);
-    pthread_mutex_lock(&m->lock);
-    return m->ticks != ticks;
-}
-
-json_t *drill_machine_balancers(struct drill_machine *m)
-{
-    pthread_mutex_lock(&m->lock);
-    json_t *balancers = tick_await(m) ? json_deep_copy(m->balancers) : NULL;
-    pthread_mutex_unlock(&m->lock);
-    return balancers;
-}
-
-bool drill_machine_is_self_signed(struct drill_machine *m)
-{
-    pthread_mutex_lock(&m->lock);
-    bool is_self_signed = m->has_only_self_signed;
-    pthread_mutex_unlock(&m->lock);
-    return is_self_signed;
-}
-
-void drill_machine_give(struct drill_machine *m, const char *node)
-{
-    pthread_mutex_lock(&m->lock);
-    if (node[0] || m->give_to[0])
-        m->has_request = m->gives = true;
-    (void)snprintf(m->give_to, sizeof m->give_to, "%s", node);
-    pthread_mutex_unlock(&m->lock);
-}
-
-void drill_machine_leave(struct drill_machine *m, bool has_failed)
-{
-    pthread_mutex_lock(&m->lock);
-    m->has_failed = has_failed;
-    m->has_request = m->leaves = true;
-    pthread_mutex_unlock(&m->lock);
-}
-
-const char *drill_machine_obstacle(void)
-{
-    return getpid() == 1 ? "it is process 1 of a container, which cannot stop itself; run it with --init" : NULL;
-}
-
-bool drill_machine_crash_balancer(struct drill_machine *m)
-{
-    pthread_mutex_lock(&m->lock);
-    m->crashes = true;
-    bool has_crashed = tick_await(m) && m->has_crashed;
-    m->crashes = false;
-    pthread_mutex_unlock(&m->lock);
-    if (has_crashed)
-        usleep(CRASH_US);
-    return has_crashed;
+    pthread_mutex_lock(&d->lock);
+    const bool is_done = !d->order;
+    d->order = NULL;
+    pthread_mutex_unlock(&d->lock);
+    return is_done;
 }
 
 /* The timer repeats, in case it first fires before the stop. */

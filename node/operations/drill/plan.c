@@ -1,10 +1,7 @@
 #include "node/operations/drill/plan.h"
 
 #include "node/core/cluster/problems.h"
-#include "node/core/cluster/rolling_restart.h"
 #include "node/core/cluster/stop_risks.h"
-#include "node/core/cluster/turn.h"
-#include "node/identity/auth/admission.h"
 #include "node/operations/balancers/view.h"
 #include "node/operations/monitor/probe_passes.h"
 #include "replication/condition.h"
@@ -111,18 +108,6 @@ static int balancers_check(const struct drill_scene *s, const json_t *step, stru
     return 0;
 }
 
-static int restart_check(const struct drill_scene *s, struct err_detail *e)
-{
-    json_t *restart = restart_record_read(s->view, NULL, NULL);
-    int rc = restart_is_running(restart) ? err_set(e, ERR_CONFLICT, "a rolling restart is running") : 0;
-    json_t *turn = turn_read(s->view);
-    if (turn)
-        rc = err_set(e, ERR_CONFLICT, "%s is in maintenance", json_get_text(turn, "name"));
-    json_decref(turn);
-    json_decref(restart);
-    return rc;
-}
-
 /* On a node that does not probe, the others' problems are all that is known. */
 static int probe_state_check(const struct drill_scene *s, struct err_detail *e)
 {
@@ -140,8 +125,7 @@ static int probe_state_check(const struct drill_scene *s, struct err_detail *e)
 
 int drill_safety_check(const struct drill_scene *s, const json_t *step, struct err_detail *e)
 {
-    int rc = restart_check(s, e);
-    rc = rc ? rc : members_check(s, e);
+    int rc = members_check(s, e);
     rc = rc ? rc : risks_check(s, step, e);
     rc = rc ? rc : balancers_check(s, step, e);
     rc = rc ? rc : probe_state_check(s, e);
@@ -240,25 +224,19 @@ static json_t *omissions_new(const struct drill_scene *s, const json_t *last)
 
 int drill_plan(const struct drill_scene *s, const char *zone, const char *by, json_t **run_r, struct err_detail *e)
 {
-    const struct slice renewed = setting_get(s->view, SETTING_RENEWED);
-    json_t *latest = drill_record_read(s->view, NULL, NULL), *steps = steps_new(s, zone);
+    json_auto_t *latest = drill_record_read(s->view), *steps = steps_new(s, zone);
     const json_t *step, *last = json_array_get(steps, json_array_size(steps) - 1);
-    json_int_t now_ms = replication_clock_ms(s->services->replication);
-    int rc = drill_is_running(latest) ? err_set(e, ERR_CONFLICT, "another drill is running") : 0;
+    const json_int_t now_ms = replication_clock_ms(s->services->replication);
     *run_r = NULL;
     if (json_array_size(json_object_get(last, "nodes")) == 0)
-        rc = err_set(e, ERR_NOTFOUND, "no voter or standby is in the zone %.64s", zone);
-    else
-        *run_r = json_pack("{s:I, s:s, s:s, s:s, s:b, s:s, s:I, s:n, s:o, s:s%, s:i, s:I, s:O}", "number",
-                           json_get_int(latest, "number") + 1, "state", "running", "error", "", "by",
-                           by ? by : "schedule", "scheduled", !by, "zone", zone, "started_ms", now_ms, "ended_ms",
-                           "not_rehearsed", omissions_new(s, last), "renewed", renewed.n ? (const char *)renewed.p : "",
-                           renewed.n, "step", 0, "phase_ms", now_ms, "steps", steps);
-    if (rc == 0 && !*run_r)
-        rc = err_set(e, ERR_INVALID, "a name is not valid UTF-8");
+        return err_set(e, ERR_NOTFOUND, "no voter or standby is in the zone %.64s", zone);
+    *run_r = json_pack("{s:I, s:s, s:s, s:s, s:b, s:s, s:I, s:n, s:o, s:i, s:I, s:I, s:O}", "number",
+                       json_get_int(latest, "number") + 1, "state", "running", "error", "", "by", by ? by : "schedule",
+                       "scheduled", !by, "zone", zone, "started_ms", now_ms, "ended_ms", "not_rehearsed",
+                       omissions_new(s, last), "step", 0, "phase_ms", now_ms, "deadline_ms",
+                       now_ms + 1000LL * DRILL_PENDING_S, "steps", steps);
+    int rc = *run_r ? 0 : err_set(e, ERR_INVALID, "a name is not valid UTF-8");
     for (size_t i = 0; rc == 0 && (step = json_array_get(steps, i)); i++)
         rc = drill_safety_check(s, step, e);
-    json_decref(steps);
-    json_decref(latest);
     return rc;
 }

@@ -1,40 +1,25 @@
 #include "node/operations/drill/record.h"
 
-#include "store/binary.h"
-
 #include <stdio.h>
-
-#define LATEST_SETTING "member.drill"
 
 enum { NAME_SIZE = 40 };
 
 static const char *kept_name(json_int_t number, char name_r[NAME_SIZE])
 {
-    (void)snprintf(name_r, NAME_SIZE, LATEST_SETTING ".%lld", number % DRILL_RECORDS_KEPT);
+    (void)snprintf(name_r, NAME_SIZE, DISRUPTION_DRILL_SETTING ".%lld", number % DRILL_RECORDS_KEPT);
     return name_r;
 }
 
-json_t *drill_record_read(struct store_view *v, struct arena *a, struct slice *stored_r)
+json_t *drill_record_read(struct store_view *v)
 {
-    return setting_record(v, LATEST_SETTING, a, stored_r);
+    return setting_record(v, DISRUPTION_DRILL_SETTING, NULL, NULL);
 }
 
 json_t *drill_record_find(struct store_view *v, json_int_t number)
 {
-    char kept[NAME_SIZE];
-    const char *const names[] = {kept_name(number, kept), LATEST_SETTING};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        json_t *run = setting_record(v, names[i], NULL, NULL);
-        if (run && json_get_int(run, "number") == number)
-            return run;
-        json_decref(run);
-    }
-    return NULL;
-}
-
-bool drill_is_running(const json_t *run)
-{
-    return json_member_is(run, "state", "running");
+    json_auto_t *kept = setting_record(v, kept_name(number, (char[NAME_SIZE]){}), NULL, NULL);
+    json_auto_t *run = json_get_int(kept, "number") == number ? json_incref(kept) : drill_record_read(v);
+    return json_get_int(run, "number") == number ? json_incref(run) : NULL;
 }
 
 json_t *drill_step(const json_t *run)
@@ -51,33 +36,19 @@ bool drill_step_has(const json_t *step, const char *node)
     return false;
 }
 
-void drill_end(json_t *run, const char *state, json_t *error, int64_t now_ms)
+void drill_ending(json_t *run, struct arena *a, struct setting_command *command)
 {
     json_t *step = drill_step(run);
     bool is_unproven = json_member_is(step, "state", "moving") || json_member_is(step, "state", "using");
-    json_object_update_new(run, json_pack("{s:s, s:I, s:b}", "state", state, "ended_ms", (json_int_t)now_ms,
-                                          "turns_back", is_unproven && strcmp(state, "passed") != 0));
-    json_object_update_new(step, json_pack("{s:s, s:s}", "state", state, "detail", ""));
-    if (error)
-        json_object_set_new(run, "error", error);
-}
-
-/* ---- commands ---- */
-
-void drill_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r)
-{
-    setting_swap_command(command_r, LATEST_SETTING, run, stored, a);
-    if (drill_is_running(run))
-        return;
-    setting_command_add(command_r, kept_name(json_get_int(run, "number"), arena_alloc(a, NAME_SIZE)),
-                        binary_slice(command_r->one.value));
+    json_object_set_new(run, "turns_back", json_boolean(is_unproven));
+    json_object_update_new(step, json_pack("{s:s, s:s}", "state", json_get_text(run, "state"), "detail", ""));
+    setting_command_add(command, kept_name(json_get_int(run, "number"), arena_alloc(a, NAME_SIZE)),
+                        setting_record_text(run, a));
     if (json_member_is(run, "state", "passed") && json_member_is(run, "zone", "")) {
-        setting_command_add(command_r, DRILL_PROBLEM_SETTING, SLICE_LITERAL(""));
+        setting_command_add(command, DRILL_PROBLEM_SETTING, SLICE_LITERAL(""));
     } else if (json_member_is(run, "state", "failed") && json_get_bool(run, "scheduled")) {
-        json_t *text = json_sprintf("the scheduled failover drill has failed: %s", json_get_text(run, "error"));
-        setting_command_add(command_r, DRILL_PROBLEM_SETTING,
-                            arena_copy(a, slice_str(text ? json_string_value(text) : "?")));
-        json_decref(text);
+        json_auto_t *text = json_sprintf("the scheduled failover drill has failed: %s", json_get_text(run, "error"));
+        setting_command_add(command, DRILL_PROBLEM_SETTING, arena_copy(a, json_slice(text)));
     }
 }
 
@@ -85,10 +56,11 @@ void drill_record_command(const json_t *run, struct slice stored, struct arena *
 
 json_t *drill_report(const json_t *run)
 {
-    static const char *const inner[] = {"renewed", "step",    "phase_ms", "turns_back",
-                                        "moved",   "away_ms", "boots",    "absent"};
+    static const char *const inner[] = {"deadline_ms", "step",    "phase_ms", "turns_back",
+                                        "moved",       "away_ms", "boots",    "absent"};
     static const char *const counts[] = {"sent", "lost", "unchecked"};
     json_t *report = json_deep_copy(run), *step;
+    disruption_holder_remove(report);
     json_object_set_new(report, "longest_wait_ms", json_null());
     for (size_t i = 0; (step = json_array_get(json_object_get(report, "steps"), i)); i++) {
         for (size_t k = 0; k < sizeof inner / sizeof inner[0]; k++) {
@@ -100,7 +72,7 @@ json_t *drill_report(const json_t *run)
                                 json_integer(json_get_int(report, counts[k]) + json_get_int(step, counts[k])));
         if (json_get_int(step, "wait_ms") > json_get_int(report, "longest_wait_ms"))
             json_object_set(report, "longest_wait_ms", json_object_get(step, "wait_ms"));
-        if (!drill_is_running(run) && json_member_is(step, "state", "pending"))
+        if (!disruption_is_running(run) && json_member_is(step, "state", "pending"))
             json_object_set_new(step, "state", json_string("skipped"));
     }
     return report;
@@ -108,7 +80,7 @@ json_t *drill_report(const json_t *run)
 
 json_t *drill_reports(struct store_view *v, int64_t since_ms, int64_t until_ms, size_t most)
 {
-    json_t *reports = json_array(), *run = drill_record_read(v, NULL, NULL);
+    json_t *reports = json_array(), *run = drill_record_read(v);
     while (run && json_array_size(reports) < most) {
         json_int_t number = json_get_int(run, "number"), started_ms = json_get_int(run, "started_ms");
         if (started_ms >= since_ms && started_ms < until_ms)

@@ -2,7 +2,7 @@
  * those that have ended. Any thread. A record is JSON; members may be added, and unknown ones are kept.
  *
  *   {number, state: running | passed | failed | canceled, error, by, scheduled, zone, started_ms, ended_ms, not_rehearsed: [text],
- *    renewed,           the setting renewed.time at the start
+ *    id, name, renewed, deadline_ms,   of the lock (node/core/cluster/disruption.h)
  *    step, phase_ms,    the index of the present step, and when that got its state
  *    steps: [{kind: serve | away, nodes: [name], witness, state, detail,
  *             leader, balancer,    which of the nodes gets the leadership, and which the shared address; "": none
@@ -13,9 +13,7 @@
 #ifndef NODE_DRILL_RECORD_H
 #define NODE_DRILL_RECORD_H
 
-#include "base/json_string.h"
-#include "node/core/cluster/setting.h"
-#include "store/store.h"
+#include "node/core/cluster/disruption.h"
 
 #define DRILL_PROBLEM_SETTING "member.drill_problem" /* the text of CONDITION_FAILOVER_DRILL_FAILED */
 #define DRILL_SCHEDULE_SETTING "member.drill_schedule"
@@ -23,20 +21,16 @@
 enum {
     DRILL_RECORDS_KEPT = 1000, /* by count, so that no wrong clock can expire one */
     DRILL_AWAY_MS = 10000,
+    DRILL_PENDING_S = 30, /* the limit of each step's first phase */
 };
 
-/* The latest record as a new reference, or NULL. stored_r, which may be NULL, gets its bytes, in the arena. */
-json_t *drill_record_read(struct store_view *v, struct arena *a, struct slice *stored_r);
+json_t *drill_record_read(struct store_view *v);                    /* the latest one as a new reference, or NULL */
 json_t *drill_record_find(struct store_view *v, json_int_t number); /* likewise, of any drill that is kept */
-bool drill_is_running(const json_t *run);                           /* run may be NULL */
 json_t *drill_step(const json_t *run);                              /* the present one, borrowed */
 bool drill_step_has(const json_t *step, const char *node);
 
-/* Ends the run and its present step. Takes the reference to `error`, which may be NULL. */
-void drill_end(json_t *run, const char *state, json_t *error, int64_t now_ms);
-
-/* Replaces the latest record, unless it is no longer `stored`. If the run has ended, it is also kept, and sets or clears the problem. */
-void drill_record_command(const json_t *run, struct slice stored, struct arena *a, struct setting_command *command_r);
+/* Ends the present step, keeps the record, and sets or clears the problem. */
+disruption_ending drill_ending;
 
 /* The record as operators get it, with totals. A new reference. */
 json_t *drill_report(const json_t *run);

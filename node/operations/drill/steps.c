@@ -19,11 +19,12 @@ enum {
     UNHELD_MS = 3000,    /* for which nobody may have the address */
     WAYS_TEST_MS = 2000, /* between two tests of a way in */
     WAYS_WAIT_MS = 10000,
-    NOTICE_MS = 2000, /* between the order to stop and the stop, so that all learn of it while there is a leader */
-    BEFORE_MS = 750,  /* for which mail is sent before the stop */
-    LATE_MS = 1500,   /* by then the nodes have stopped */
-    EARLY_MS = 250,   /* for the differences between the nodes' ideas of the cluster's time */
-    SETTLE_MS = 3000, /* lets load balancers notice a node that has returned */
+    NOTICE_MS = 2000,      /* between the order to stop and the stop, so that all learn of it while there is a leader */
+    BEFORE_MS = 750,       /* for which mail is sent before the stop */
+    LATE_MS = 1500,        /* by then the nodes have stopped */
+    EARLY_MS = 250,        /* for the differences between the nodes' ideas of the cluster's time */
+    CRASH_US = 300 * 1000, /* until the shared address is gone */
+    SETTLE_MS = 3000,      /* lets load balancers notice a node that has returned */
 };
 
 static int64_t now_ms(const struct drill *d)
@@ -53,7 +54,7 @@ static void step_pass(struct drill *d, json_t *run)
     if ((size_t)next < json_array_size(json_object_get(run, "steps")))
         json_object_set_new(run, "step", json_integer(next));
     else
-        drill_end(run, "passed", NULL, now_ms(d));
+        disruption_end(run, "passed", NULL, now_ms(d));
 }
 
 __attribute__((format(printf, 3, 4))) static void run_fail(struct drill *d, json_t *run, const char *format, ...)
@@ -64,7 +65,7 @@ __attribute__((format(printf, 3, 4))) static void run_fail(struct drill *d, json
     // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): a false positive
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    drill_end(run, "failed", admin_text(slice_str(text)), now_ms(d));
+    disruption_end(run, "failed", admin_text(slice_str(text)), now_ms(d));
 }
 
 /* What the step waits for. Returns false. */
@@ -101,30 +102,27 @@ static void omission_add(json_t *run, json_t *text)
 bool drill_scene_open(struct drill *d, struct drill_scene *scene_r)
 {
     d->status.conditions = &d->conditions;
-    status_wait(d->services, &d->waiter, STATUS_WAIT_MS, &d->status);
-    *scene_r = (struct drill_scene){d->services, d->config, .status = &d->status,
-                                    .balancers = drill_machine_balancers(&d->machine)};
-    if (scene_r->balancers && stop_member_find(&d->status, NULL) &&
-        store_view_open(d->services->store, &scene_r->view) == 0)
-        return true;
-    json_decref((json_t *)(uintptr_t)scene_r->balancers);
-    return false;
+    status_wait(d->services, &d->follower.waiter, STATUS_WAIT_MS, &d->status);
+    if (!drill_machine_ask(d, (struct drill_order){}) || !stop_member_find(&d->status, NULL))
+        return false;
+    *scene_r = (struct drill_scene){d->services, d->config, .status = &d->status, .balancers = d->balancers};
+    return store_view_open(d->services->store, &scene_r->view) == 0;
 }
 
-void drill_scene_close(struct drill_scene *scene)
+/* The load balancer that the step tests, or NULL. */
+static const json_t *balancer_of(const struct drill *d, const json_t *step)
 {
-    store_view_close(&scene->view);
-    json_decref((json_t *)(uintptr_t)scene->balancers);
+    return drill_balancer_find(d->balancers, json_get_text(step, "balancer"));
 }
 
 /* to: NULL for the best one. */
 static int leader_transfer(struct drill *d, const char *to)
 {
     d->transfer = (struct member_request){
-        .task.run = waiter_back, .home = &d->waiter.home, .action = LEADER_TRANSFER, .name = to};
-    d->waiter.away++;
+        .task.run = waiter_back, .home = &d->follower.waiter.home, .action = LEADER_TRANSFER, .name = to};
+    d->follower.waiter.away++;
     replication_member(d->services->replication, &d->transfer);
-    waiter_wait(&d->waiter);
+    waiter_wait(&d->follower.waiter);
     return d->transfer.status;
 }
 
@@ -136,9 +134,8 @@ static bool is_safe(struct drill *d, json_t *step, bool *holds_r)
     if (!drill_scene_open(d, &scene))
         return false;
     int rc = drill_safety_check(&scene, step, &e);
-    *holds_r = json_member_is(step, "balancer", "") ||
-               json_get_bool(drill_balancer_find(scene.balancers, json_get_text(step, "balancer")), "holds");
-    drill_scene_close(&scene);
+    *holds_r = json_member_is(step, "balancer", "") || json_get_bool(balancer_of(d, step), "holds");
+    store_view_close(&scene.view);
     step_waits(step, rc ? e.text : "");
     return rc == 0;
 }
@@ -168,11 +165,10 @@ static void pending_witness(struct drill *d, json_t *run, json_t *step)
 
 static void moving_witness(struct drill *d, json_t *run, json_t *step)
 {
-    json_t *balancers = drill_machine_balancers(&d->machine);
-    const json_t *b, *own = drill_balancer_find(balancers, json_get_text(step, "balancer"));
+    const json_t *b, *own = balancer_of(d, step);
     const json_t *obstacle = NULL; /* the holder goes last, so a standby that stays is the cause */
     bool is_held_elsewhere = false;
-    for (size_t i = 0; (b = json_array_get(balancers, i)); i++) {
+    for (size_t i = 0; (b = json_array_get(d->balancers, i)); i++) {
         if (b == own || !drill_balancers_share_address(b, own))
             continue;
         is_held_elsewhere |= json_get_bool(b, "holds");
@@ -190,13 +186,11 @@ static void moving_witness(struct drill *d, json_t *run, json_t *step)
     else if (clock_steady_ms() - d->phase.since_ms > UNHELD_MS)
         run_fail(d, run, "%s did not take over the shared address: check its keepalived",
                  json_get_text(step, "balancer"));
-    json_decref(balancers);
 }
 
 static int protocols_use(struct drill *d, json_t *run, json_t *step, const json_t *balancer, struct err_detail *e)
 {
-    struct drill_client *c =
-        drill_client_new(d->job, d->config, d->trust, balancer, drill_machine_is_self_signed(&d->machine), e);
+    struct drill_client *c = drill_client_new(d->follower.job, d->config, d->trust, balancer, d->is_self_signed, e);
     if (!c)
         return ERR_UNAVAILABLE;
     json_t *used = json_array(), *omitted = json_array();
@@ -241,10 +235,7 @@ static int ways_judge(struct drill *d, json_t *run, json_t *step, const json_t *
 static void using_witness(struct drill *d, json_t *run, json_t *step)
 {
     struct err_detail e;
-    json_t *balancers = drill_machine_balancers(&d->machine);
-    const json_t *balancer = drill_balancer_find(balancers, json_get_text(step, "balancer"));
-    if (!balancers)
-        return;
+    const json_t *balancer = balancer_of(d, step);
     int rc = json_array_size(json_object_get(step, "protocols")) ? 0 : protocols_use(d, run, step, balancer, &e);
     if (rc == 0 && !json_member_is(step, "balancer", ""))
         rc = ways_judge(d, run, step, balancer, &e);
@@ -255,7 +246,6 @@ static void using_witness(struct drill *d, json_t *run, json_t *step)
         step_pass(d, run);
     else if (rc == 0)
         phase_move(d, run, "arming");
-    json_decref(balancers);
 }
 
 static bool all_have_reported(const json_t *step, const char *key)
@@ -282,15 +272,14 @@ static bool is_address_taken_over(struct drill *d, const json_t *step)
     bool has_partner, is_taken = false;
     const int64_t until_ms = clock_steady_ms() + WAYS_TEST_MS;
     do {
-        json_t *balancers = drill_machine_balancers(&d->machine);
-        const json_t *b, *lost = drill_balancer_find(balancers, json_get_text(step, "balancer"));
+        (void)drill_machine_ask(d, (struct drill_order){});
+        const json_t *b, *lost = balancer_of(d, step);
         has_partner = false;
-        for (size_t i = 0; (b = json_array_get(balancers, i)); i++) {
+        for (size_t i = 0; (b = json_array_get(d->balancers, i)); i++) {
             bool is_partner = drill_balancers_share_address(b, lost) && !drill_step_has(step, json_get_text(b, "name"));
             has_partner |= is_partner;
             is_taken |= is_partner && json_get_bool(b, "holds");
         }
-        json_decref(balancers);
     } while (has_partner && !is_taken && clock_steady_ms() < until_ms);
     return is_taken || !has_partner;
 }
@@ -299,11 +288,9 @@ static void away_witness(struct drill *d, json_t *run, json_t *step)
 {
     struct err_detail e, unread;
     int64_t wait_ms;
-    json_t *balancers = drill_machine_balancers(&d->machine);
     struct drill_client *c =
-        drill_client_new(d->job, d->config, d->trust, drill_balancer_find(balancers, d->config->name),
-                         drill_machine_is_self_signed(&d->machine), &e);
-    json_decref(balancers);
+        drill_client_new(d->follower.job, d->config, d->trust, drill_balancer_find(d->balancers, d->config->name),
+                         d->is_self_signed, &e);
     sleep_until(d, json_get_int(step, "away_ms") - BEFORE_MS);
     const int64_t in_ms = json_get_int(step, "away_ms") - now_ms(d), away_ms = clock_steady_ms() + in_ms;
     if (!c || in_ms < -EARLY_MS) {
@@ -340,36 +327,30 @@ static void returning_witness(struct drill *d, json_t *run, json_t *step)
 
 static void arming_subject(struct drill *d, json_t *run, json_t *step)
 {
-    if (drill_machine_obstacle())
-        run_fail(d, run, "%s cannot be taken away: %s", d->config->name, drill_machine_obstacle());
+    if (getpid() == 1)
+        run_fail(
+            d, run,
+            "%s cannot be taken away: it is process 1 of a container, which cannot stop itself; run it with --init",
+            d->config->name);
     else
-        json_object_set_new(json_object_get(step, "boots"), d->config->name, json_integer((json_int_t)d->now.boot));
-}
-
-static bool is_canceled(const struct drill *d)
-{
-    struct store_view *v;
-    if (store_view_open(d->services->store, &v))
-        return true;
-    json_t *run = drill_record_read(v, NULL, NULL);
-    bool is_running = drill_is_running(run);
-    json_decref(run);
-    store_view_close(&v);
-    return !is_running;
+        json_object_set_new(json_object_get(step, "boots"), d->config->name,
+                            json_integer((json_int_t)d->follower.now.boot));
 }
 
 /* Returns what went wrong, or NULL. A stop that is late or short would make the wait look better than it is. */
 static const char *stop_run(struct drill *d, const json_t *run, int64_t away_ms)
 {
-    json_t *balancers = drill_machine_balancers(&d->machine);
-    const bool has_balancer = drill_balancer_find(balancers, d->config->name) != NULL;
-    json_decref(balancers);
+    DISRUPTION(lock);
     sleep_until(d, away_ms);
-    if (llabs(now_ms(d) - away_ms) > LATE_MS || background_is_stopping(d->job) || is_canceled(d))
+    if (llabs(now_ms(d) - away_ms) > LATE_MS || background_is_stopping(d->follower.job) ||
+        disruption_read(d->services, &lock) || lock.kind != DISRUPTION_DRILL)
         return "it missed the agreed time";
     log_event(LOG_INFO, "failover drill stops this node", LOG_I("drill", json_get_int(run, "number")));
-    if (has_balancer && !drill_machine_crash_balancer(&d->machine))
-        return "merlion-balancer.service does not respond; restart it";
+    if (drill_balancer_find(d->balancers, d->config->name)) {
+        if (!drill_machine_ask(d, (struct drill_order){.crashes = true}) || !d->has_crashed)
+            return "merlion-balancer.service does not respond; restart it";
+        usleep(CRASH_US);
+    }
     if (now_ms(d) - away_ms > LATE_MS)
         return "it missed the agreed time";
     d->stop.absent_ms = drill_machine_freeze(DRILL_AWAY_MS);
@@ -380,7 +361,8 @@ static const char *stop_run(struct drill *d, const json_t *run, int64_t away_ms)
 static void away_subject(struct drill *d, json_t *run, json_t *step)
 {
     const json_int_t away_ms = json_get_int(step, "away_ms");
-    if (json_get_u64(json_object_get(step, "boots"), d->config->name) != d->now.boot || d->stop.away_ms == away_ms)
+    if (json_get_u64(json_object_get(step, "boots"), d->config->name) != d->follower.now.boot ||
+        d->stop.away_ms == away_ms)
         return;
     d->stop.away_ms = away_ms;
     d->stop.failure = stop_run(d, run, away_ms);
@@ -394,7 +376,7 @@ static void returning_subject(struct drill *d, json_t *run, json_t *step)
         run_fail(d, run, "%s was not taken away: %s", d->config->name, d->stop.failure);
     else
         json_object_set_new(json_object_get(step, "absent"), d->config->name, json_integer(d->stop.absent_ms));
-    if (!drill_is_running(run))
+    if (!disruption_is_running(run))
         json_object_set_new(step, "wait_ms", json_null());
 }
 
@@ -408,7 +390,7 @@ static const struct phase {
     phase_part *witness, *subject;
     const char *overdue; /* after the subject's name */
 } phases[] = {
-    {"pending", 30, pending_witness, NULL, "could not safely begin its turn"},
+    {"pending", DRILL_PENDING_S, pending_witness, NULL, "could not safely begin its turn"},
     {"moving", 15, moving_witness, NULL, "did not get the shared address"},
     {"using", 40, using_witness, NULL, "was not tested in time"},
     {"arming", 45, arming_witness, arming_subject, "could not safely be taken away"},
@@ -422,10 +404,10 @@ static bool is_witness_lost(struct drill *d, const json_t *step)
     struct store_view *v;
     struct store_member m;
     bool is_dead = false;
-    if (d->now.dead_n && store_view_open(d->services->store, &v) == 0) {
-        for (unsigned i = 0; i < d->now.dead_n; i++)
-            is_dead |=
-                store_member_get(v, d->now.dead[i], &m) == 0 && slice_eq(m.name, json_get_slice(step, "witness"));
+    if (d->follower.now.dead_n && store_view_open(d->services->store, &v) == 0) {
+        for (unsigned i = 0; i < d->follower.now.dead_n; i++)
+            is_dead |= store_member_get(v, d->follower.now.dead[i], &m) == 0 &&
+                       slice_eq(m.name, json_get_slice(step, "witness"));
         store_view_close(&v);
     }
     if (!is_dead || !d->witness_lost_ms)
@@ -433,13 +415,20 @@ static bool is_witness_lost(struct drill *d, const json_t *step)
     return is_dead && clock_steady_ms() - d->witness_lost_ms > WITNESS_LOST_MS;
 }
 
-void drill_advance(struct drill *d, json_t *run)
+static const struct phase *phase_of(const json_t *run)
 {
+    const struct phase *p = phases;
+    while (p + 1 < phases + sizeof phases / sizeof phases[0] && !json_member_is(drill_step(run), "state", p->name))
+        p++;
+    return p;
+}
+
+void drill_advance(void *drill, json_t *run)
+{
+    struct drill *d = drill;
     json_t *step = drill_step(run);
     const char *detail = json_get_text(step, "detail");
-    const struct phase *p = phases;
-    while (p + 1 < phases + sizeof phases / sizeof phases[0] && !json_member_is(step, "state", p->name))
-        p++;
+    const struct phase *p = phase_of(run);
     if (d->phase.began_ms != json_get_int(run, "phase_ms")) {
         d->phase.began_ms = json_get_int(run, "phase_ms");
         d->phase.seen_ms = d->phase.since_ms = clock_steady_ms();
@@ -447,27 +436,29 @@ void drill_advance(struct drill *d, json_t *run)
     const bool is_overdue = llabs(now_ms(d) - d->phase.began_ms) > 1000 * p->limit_s; /* also if clocks are set back */
     const bool is_moving = !is_overdue && json_member_is(step, "state", "moving");
     const bool is_witness = json_member_is(step, "witness", d->config->name);
-    drill_machine_give(&d->machine, is_moving ? json_get_text(step, "balancer") : "");
+    const bool has_balancers =
+        drill_machine_ask(d, (struct drill_order){.give_to = is_moving ? json_get_string(step, "balancer") : NULL});
     if (is_witness && !d->trust) /* before the address moves or a stop is ordered */
         d->trust = probe_trust_load(d->config);
     if (is_overdue)
         run_fail(d, run, "%s %s%s%s", subject_of(run), p->overdue, *detail ? ": " : "", detail);
     else if (is_witness_lost(d, step))
         run_fail(d, run, "the witness %s has failed", json_get_text(step, "witness"));
-    else if (is_witness)
+    else if (has_balancers && is_witness)
         p->witness(d, run, step);
-    else if (p->subject && drill_step_has(step, d->config->name))
+    else if (has_balancers && p->subject && drill_step_has(step, d->config->name))
         p->subject(d, run, step);
+    if (json_get_int(run, "phase_ms") != d->phase.began_ms)
+        json_object_set_new(run, "deadline_ms", json_integer(now_ms(d) + 1000 * phase_of(run)->limit_s));
 }
 
 void drill_turn_back(struct drill *d, const json_t *run)
 {
     const json_t *step = drill_step(run);
-    drill_machine_give(&d->machine, "");
-    if (!json_get_bool(run, "turns_back"))
-        return;
-    if (json_get_bool(step, "moved") && json_member_is(step, "balancer", d->config->name))
-        drill_machine_leave(&d->machine, json_member_is(run, "state", "failed"));
-    if (d->now.is_leader && json_member_is(step, "leader", d->config->name))
+    const bool turns_back = json_get_bool(run, "turns_back");
+    const bool has_address = json_get_bool(step, "moved") && json_member_is(step, "balancer", d->config->name);
+    (void)drill_machine_ask(d, (struct drill_order){.leaves = turns_back && has_address,
+                                                    .has_failed = json_member_is(run, "state", "failed")});
+    if (turns_back && d->follower.now.is_leader && json_member_is(step, "leader", d->config->name))
         (void)leader_transfer(d, NULL);
 }

@@ -1,9 +1,9 @@
-/* repack.h. Nodes take turns by telling each other, so the turn is advisory: two that repack at once only add to the load. */
 #include "node/operations/maintenance/repack.h"
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "node/core/cluster/tell.h"
+#include "node/core/cluster/disruption_0_8.h"
+#include "node/core/cluster/writes.h"
 #include "node/core/config/config.h"
 #include "node/core/runtime/disk_space.h"
 #include "node/mailbox/search/cold/cold_index.h"
@@ -12,7 +12,6 @@
 #include "store/repack.h"
 
 #include <limits.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -31,9 +30,8 @@ enum {
     STEP_REST_MAX_US = 200 * 1000,
     REST_FACTOR = 20, /* times as long as the metadata store took */
     RETRY_FACTOR = 30,
-    CLAIM_MS = 1500, /* a claim is heard and answered by then */
-    TELL_MS = 500,
-    HEARD_MS = 4000, /* after so long, a silent node has lost its turn */
+    LOOK_MS = 500, /* between two looks at the lock */
+    WRITE_MS = 2000,
 };
 
 struct repacker {
@@ -47,50 +45,62 @@ struct repacker {
     struct store_stats surveyed; /* when `space` was taken */
     struct store_space space;
     uint64_t packed_permille;
-    bool lacks_room;
+    bool lacks_room, has_turn;
+    struct repack_claims claims;
 
     /* Steady clock. */
     int64_t busy_ms, next_ms, state_next_ms;
-    int64_t claimed_ms, told_ms; /* claimed_ms 0: it does not want the turn */
-    int64_t stepped_us;
-    _Atomic int64_t outranked_ms; /* another node had the turn, or wanted it and has a lower id */
-    _Atomic uint64_t id;
+    int64_t looked_ms, stepped_us;
 };
 
-/* ---- the turn ---- */
+/* ---- the lock ---- */
 
-void repacker_told(struct repacker *r, uint64_t member, struct slice bytes)
+/* lease: NULL releases the lock. */
+static bool lock_write(struct repacker *r, struct disruption *lock, json_t *lease)
 {
-    const bool has_turn = bytes.n > 0 && bytes.p[0];
-    if (has_turn || member < r->id)
-        r->outranked_ms = clock_steady_ms();
+    struct setting_command set;
+    struct err_detail e;
+    disruption_command(lock, DISRUPTION_REPACK, lease, NULL, &set);
+    return write_command_within(r->job->services, WRITE_MS, &set.command, &e) == 0;
 }
 
-static void turn_tell(struct repacker *r, bool has_turn)
+/* Takes the lock, or keeps it. A maintenance turn can last for days, so a node that refuses mail for lack of space ignores it. */
+static bool turn_hold(struct repacker *r)
 {
-    const uint8_t bytes[] = {TELL_REPACK, has_turn};
-    if (clock_steady_ms() - r->told_ms < TELL_MS)
-        return;
-    r->told_ms = clock_steady_ms();
-    replication_tell(r->job->services->replication, 0, slice_make(bytes, sizeof bytes));
+    DISRUPTION(lock);
+    r->looked_ms = clock_steady_ms();
+    if (disruption_read(r->job->services, &lock))
+        return false;
+    if (disruption_is_busy(&lock))
+        return lock.kind == DISRUPTION_MAINTENANCE && (r->job->now.disk_full || r->job->now.state_full);
+    if (repack_claims_apply(&lock))
+        return repack_claim(&r->claims, r->job, r->has_turn);
+    if (!lock.is_own && (lock.held || r->has_turn)) /* the latter: it was canceled, or has lapsed */
+        return false;
+    json_auto_t *lease =
+        json_pack("{s:I, s:I}", "started_ms", r->has_turn ? json_get_int(lock.held, "started_ms") : lock.now_ms,
+                  "deadline_ms", lock.now_ms + DISRUPTION_LEASE_MS);
+    return json_get_int(lock.held, "deadline_ms") - lock.now_ms > DISRUPTION_LEASE_MS / 2 ||
+           lock_write(r, &lock, lease) || r->has_turn;
 }
 
-static bool turn_take(struct repacker *r, int64_t claimed_ms)
+/* If this fails, the lease lapses. */
+static void turn_release(struct repacker *r)
 {
-    const int64_t now_ms = clock_steady_ms(), outranked_ms = r->outranked_ms;
-    r->claimed_ms = claimed_ms ? claimed_ms : now_ms;
-    const bool has_turn = now_ms - r->claimed_ms >= CLAIM_MS && (!outranked_ms || now_ms - outranked_ms >= HEARD_MS);
-    turn_tell(r, has_turn);
-    return has_turn;
+    DISRUPTION(lock);
+    r->has_turn = false;
+    if (disruption_read(r->job->services, &lock) == 0 && lock.kind == DISRUPTION_REPACK && lock.is_own)
+        (void)lock_write(r, &lock, NULL);
 }
 
 /* A store_watch. */
 static bool part_step(void *arg, uint64_t done, uint64_t total)
 {
     struct repacker *r = arg;
-    turn_tell(r, true);
+    if (r->has_turn && clock_steady_ms() - r->looked_ms >= LOOK_MS && !(r->has_turn = turn_hold(r)))
+        log_event(LOG_INFO, "repacking gives way", LOG_S("part", r->part));
     background_report(r->job, "%s: %u %%", r->part, done < total ? (unsigned)(done * 100 / total) : 100);
-    return !background_is_stopping(r->job);
+    return r->has_turn && !background_is_stopping(r->job);
 }
 
 /* ---- the metadata store ---- */
@@ -222,7 +232,8 @@ enum { PARTS = sizeof parts / sizeof *parts };
 static void work(struct repacker *r)
 {
     r->failure.text[0] = 0;
-    for (size_t i = 0; i < PARTS && !background_is_stopping(r->job); i++) {
+    r->has_turn = true;
+    for (size_t i = 0; i < PARTS && r->has_turn && !background_is_stopping(r->job); i++) {
         struct err_detail e = {""};
         r->part = parts[i].name;
         if (!parts[i].is_due(r))
@@ -238,7 +249,7 @@ static void work(struct repacker *r)
         log_event(LOG_WARN, "repacking failed", LOG_S("part", r->part), LOG_S("why", e.text));
     }
     r->next_ms = clock_steady_ms() + r->config->repack_interval_s * 1000LL * (r->failure.text[0] ? RETRY_FACTOR : 1);
-    r->claimed_ms = 0;
+    turn_release(r);
 }
 
 static bool any_is_due(struct repacker *r)
@@ -252,10 +263,8 @@ static bool any_is_due(struct repacker *r)
 static int repack_run(struct background_job *job)
 {
     struct repacker *r = job->state;
-    const int64_t now_ms = clock_steady_ms(), claimed_ms = r->claimed_ms;
+    const int64_t now_ms = clock_steady_ms();
     r->job = job;
-    r->id = job->now.id;
-    r->claimed_ms = 0;
     if (job->now.applied != r->applied)
         survey(r, false);
     if (job->now.applied - r->applied > QUIET_COMMANDS)
@@ -268,7 +277,7 @@ static int repack_run(struct background_job *job)
         job->waits_for = "the integrity check";
     else if (now_ms < r->next_ms)
         job->waits_for = "the end of its rest";
-    else if (turn_take(r, claimed_ms))
+    else if (job->now.clock_known && turn_hold(r))
         work(r);
     else
         job->waits_for = "its turn";
@@ -278,9 +287,9 @@ static int repack_run(struct background_job *job)
     return 0;
 }
 
-static void repack_pause(struct background_job *job)
+struct repack_claims *repacker_claims(struct repacker *r)
 {
-    ((struct repacker *)job->state)->claimed_ms = 0;
+    return &r->claims;
 }
 
 struct repacker *repacker_new(const struct config *config, const struct checker *checker)
@@ -298,4 +307,4 @@ void repacker_free(struct repacker **r)
     *r = NULL;
 }
 
-const struct background_calls repack_job = {.run = repack_run, .pause = repack_pause};
+const struct background_calls repack_job = {.run = repack_run};

@@ -1,5 +1,5 @@
 /* The background job that returns wasted disk space: it repacks the metadata store (store/repack.h) and the indexes of the blob
- * logs, on one node at a time. A thread of its own. */
+ * logs, under the disruption lock. A thread of its own. */
 #ifndef NODE_MAINTENANCE_REPACK_H
 #define NODE_MAINTENANCE_REPACK_H
 
@@ -13,7 +13,7 @@ struct repacker;
 struct repacker *repacker_new(const struct config *config, const struct checker *checker);
 void repacker_free(struct repacker **r);
 extern const struct background_calls repack_job;
-/* TELL_REPACK, without its first byte. Any thread. */
-void repacker_told(struct repacker *r, uint64_t member, struct slice bytes);
+/* For repack_claims_told (node/core/cluster/disruption_0_8.h). */
+struct repack_claims *repacker_claims(struct repacker *r);
 
 #endif

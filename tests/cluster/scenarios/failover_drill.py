@@ -107,7 +107,7 @@ def passes(t, cluster):
     pids = [n.pid() for n in cluster.nodes]
     mailctl = start(first)
     check("drill is running" in ask(cluster.nodes[2], "cluster restart", REFUSED)["error"], "a restart begins during a drill")
-    check("another drill" in ask(cluster.nodes[2], "cluster drill --yes", REFUSED)["error"], "two drills run at once")
+    check("drill is running" in ask(cluster.nodes[2], "cluster drill --yes", REFUSED)["error"], "two drills run at once")
     order = [cluster.node(step["nodes"][0]) for step in latest(cluster.nodes[2])["steps"]]
     for node in order:
         wait_for(lambda: mailctl.poll() is not None or is_frozen(node), 240, f"{node.name} is not taken away")

@@ -1,4 +1,5 @@
-"""Nodes repack their metadata stores one at a time, under load and without a client noticing, but not without room, or if it is off."""
+"""Nodes repack their metadata stores one at a time, under load and without a client noticing, but not without room, or if it is off.
+A repack gives way to an operator's work."""
 import datetime
 import json
 import pathlib
@@ -10,6 +11,7 @@ from support.health import holds_for
 from support.ledger import Ledger
 from support.load import Load
 from support.mail import Imap
+from support.mailctl import ask
 
 BEGUN, DONE = (f'event={event} part="metadata store"' for event in ("repacking", "repacked"))
 
@@ -22,8 +24,8 @@ def size(node):
     return pathlib.Path(node.data, "state/data.mdb").stat().st_size
 
 
-def waste_make(cluster):
-    imap, names = Imap(cluster.nodes[0], cluster.users[0]), []
+def waste_make(cluster, node=None):
+    imap, names = Imap(node or cluster.nodes[0], cluster.users[0]), []
     while min(map(size, cluster.nodes)) < 3 << 20:
         names.append(f"{len(names):0200}")
         imap.do(f"CREATE {names[-1]}")
@@ -60,6 +62,35 @@ def restarted(cluster, node, **values):
     wait_for(node.read_ready, 60, f"{node.name} does not serve")
 
 
+def lock(node):
+    return ask(node, "cluster", "lock", "status")
+
+
+def gives_way(cluster):
+    """Repacks wait during a maintenance turn. The next turn does not wait for a repack, even one whose node has died."""
+    first = cluster.nodes[0]
+    first.ctl("node", "turn", "take")
+    counts = [node.log_text().count(BEGUN) for node in cluster.nodes]
+    waste_make(cluster, cluster.nodes[1])
+    wait_for(lambda: all(job(node)["waits_for"] == "its turn" for node in cluster.nodes), 60, "no repack is due", 0.5)
+    check(counts == [node.log_text().count(BEGUN) for node in cluster.nodes], "a node repacks during a maintenance turn")
+    first.ctl("node", "undrain")
+    check(ask(first, "cluster", "lock", "cancel")["canceled"] == "maintenance", "the turn is not canceled")
+    holder = cluster.node(wait_for(lambda: lock(first)["holder"], 60, "no repack takes the lock", 0.01))
+    holder.kill()
+    other = next(node for node in cluster.nodes if node is not holder)
+    holder.configure("store", repack_interval_s=0)  # so its lease stays
+    holder.start()
+    cluster.wait_well()
+    check(ask(other, "node", "ok-to-stop")["ok_to_stop"], "a repack makes a stop unsafe")
+    other.ctl("node", "turn", "take")
+    check(lock(holder)["kind"] == "maintenance", "the repack has kept the lock")
+    other.ctl("node", "undrain")
+    other.ctl("node", "turn", "cancel")
+    restarted(cluster, holder, repack_interval_s=1)
+    wait_for(lambda: all(job(node)["state"] == "idle" for node in cluster.nodes) and not lock(first)["kind"], 90, "repacks do not resume", 0.5)
+
+
 def guards(cluster):
     off, full, usual = cluster.nodes
     restarted(cluster, off, repack_interval_s=0)
@@ -78,5 +109,7 @@ def run(t):
     cluster.add_users(2)
     ledger = one_at_a_time_under_load(t, cluster)
     cluster.verify()
+    if not t.quick:
+        gives_way(cluster)
     guards(cluster)
     ledger.check_all(cluster.nodes, t.say)

@@ -172,7 +172,7 @@ def without_mailctl(t, cluster):
     check("Started" in mailctl.stderr.readline(), "the run does not start")
     mailctl.kill()
     mailctl.communicate()
-    check("already running" in ask(cluster.nodes[2], "cluster restart", REFUSED)["error"], "two runs at once")
+    check("restart is running" in ask(cluster.nodes[2], "cluster restart", REFUSED)["error"], "two runs at once")
     wait_for(lambda: restarts(cluster) != before, 60, "no node restarts")
     wait_for(lambda: supervise(cluster) or cluster.well(), 60, "the first node does not return")
     leader = cluster.leader()
