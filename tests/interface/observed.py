@@ -470,6 +470,8 @@ def members(s, n1, n2, n3, n4):
     n3.configure()
     for verb in ("firewall", "read-only", "read-only off", "read-only on", "turn status", "turn return", "turn cancel"):
         s.ctl(f"node {verb}")
+    for verb in ("status", "cancel"):
+        s.ctl(f"cluster lock {verb}")
     s.ctl("node turn take --expect 30d", 2, "too long")
     s.ctl("cluster drill --yes", 5, "it is not safe")
     s.ctl("cluster drill --yes --zone nowhere", 3)

@@ -46,7 +46,7 @@ EXPECTED = {
     "node role": ("", {**NO_NODE, "role": "spare"}), "node undrain": ("", {}), "node drain": ("", {}), "cluster renew": ("", {}),
     "node ok-to-stop": ("A", NO_NODE), "cluster restart": ("", {}), "cluster restart status": ("", {}), "cluster restart cancel": ("", {}),
     "cluster drill": ("", {"zone": "none"}), "cluster drill cancel": ("", {}), "cluster drill clear": ("", {}),
-    "cluster drill status": ("A", {}), "cluster drill list": ("A", {}),
+    "cluster drill status": ("A", {}), "cluster drill list": ("A", {}), "cluster lock status": ("A", {}), "cluster lock cancel": ("", {}),
     "pair list": ("A", {}), "pair invite": ("", {"name": "?"}), "pair accept": ("", {"name": "?", "token": "?"}),
     "pair revoke": ("", NO_NODE), "node jobs": ("", {}),
     "domain owner": ("A", {"domain": "none.example"}),

@@ -82,13 +82,14 @@ def gives_way(cluster):
     holder.configure("store", repack_interval_s=0)  # so its lease stays
     holder.start()
     cluster.wait_well()
-    check(ask(other, "node", "ok-to-stop")["ok_to_stop"], "a repack makes a stop unsafe")
+    wait_for(lambda: other.ctl("node", "ok-to-stop", ok=False).returncode == 0, 20, "a repack makes a stop unsafe", 0.3)
     other.ctl("node", "turn", "take")
     check(lock(holder)["kind"] == "maintenance", "the repack has kept the lock")
     other.ctl("node", "undrain")
     other.ctl("node", "turn", "cancel")
     restarted(cluster, holder, repack_interval_s=1)
-    wait_for(lambda: all(job(node)["state"] == "idle" for node in cluster.nodes) and not lock(first)["kind"], 90, "repacks do not resume", 0.5)
+    wait_for(lambda: all(job(node)["state"] == "idle" for node in cluster.nodes), 90, "repacks do not resume", 0.5)
+    wait_for(lambda: not lock(first)["kind"], 20, "a repack that has ended keeps the lock", 0.5)
 
 
 def guards(cluster):

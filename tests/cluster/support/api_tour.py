@@ -316,7 +316,7 @@ def members(t, api, cluster):
     api.call("leader transfer", to=cluster.follower().name)
     cluster.wait_well()
     cluster.nodes[-1].configure("node", unknown="key")  # so no node restarts
-    for operation in ("cluster restart", "cluster restart status", "cluster restart cancel"):
+    for operation in ("cluster restart", "cluster restart status", "cluster restart cancel", "cluster lock status", "cluster lock cancel"):
         api.call(operation)
     cluster.nodes[-1].configure("node", unknown=None)
     api.call("node jobs")

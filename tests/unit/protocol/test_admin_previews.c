@@ -19,7 +19,7 @@ static const char *const harmless[] = {
     "certificate renew", "cluster init", "cluster join", "cluster renew",
     "cluster restart", "cluster restart cancel", /* an outage needs --allow-outage */
     "node turn take", "node turn return", "node turn cancel", /* likewise */
-    "cluster drill cancel", "cluster drill clear",
+    "cluster drill cancel", "cluster drill clear", "cluster lock cancel",
     "console link", "token add", "token set",
     "directory test", "oidc test",
     "domain add", "domain alias add", "domain branding", "domain old-server", "domain postmaster", "domain reports",
