@@ -22,7 +22,7 @@ def drained(cluster):
     drain(first, second)
     check(codes(first) == ["no-node-sends"], f"with no sender in service: {problems(first)}")
     drain(first, third)
-    check("undrain" in wait_problem(first, "no-node-serves", 5)[0] and codes(first) == ["no-node-serves"], problems(first))
+    check("is drained" in wait_problem(first, "no-node-serves", 5)[0] and codes(first) == ["no-node-serves"], problems(first))
     wait_for(lambda: first.ctl("status", ok=False).returncode == 1, 30, "status does not exit with 1")
     first.ctl("settings", "set", "alert.delay_s", "1")
     wait_for(lambda: any(a["severity"] == "page" and "still drained" in a["title"] for a in alert_list(first)["alerts"]), 30,
