@@ -117,12 +117,12 @@ static void global_write(const struct plan *p)
                            "    user haproxy\n"
                            "    group haproxy\n"
                            "    log /dev/log local0\n");
-    if (!p->on_node) /* there, HAProxy derives it from the unit's limit */
+    if (!p->on_node) /* there, maxconn follows from the unit's limit, and haproxy-reload.lua checks after a reload */
         buf_append_str(p->out, "    # Needs a limit on open files (ulimit -Hn) of a little over twice this number.\n"
                                "    maxconn 40000\n"
-                               "    # Keeps failover for the sessions that are open at a reload. Copy the file from "
-                               "a node's /usr/share/merlion.\n"
-                               "    #lua-load /etc/haproxy/haproxy-reload.lua\n");
+                               "    # A process that a reload has replaced checks no node, so its clients must move "
+                               "to the new one. Transfers get this long.\n"
+                               "    hard-stop-after 15s\n");
     buf_append_str(p->out, "    # A node that stops waits for downloads only while it sees progress, which a buffer of "
                            "many megabytes would hide.\n"
                            "    tune.rcvbuf.server 262144\n");

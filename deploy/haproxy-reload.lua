@@ -1,8 +1,7 @@
 -- Health checks for an HAProxy process that a reload has replaced. It keeps its sessions, but checks no server any more, so its
 -- clients would hang on a node that fails. This closes their sessions, as `on-marked-down shutdown-sessions` does in the new process.
 --
--- merlion-balancer.service loads this file. Copy it to a separate load balancer, and add to the global section:
---     lua-load /etc/haproxy/haproxy-reload.lua
+-- merlion-balancer.service loads this file. A separate load balancer has hard-stop-after instead; see guide/load-balancers.md.
 
 local PATHS = {read = "/readyz/read", write = "/readyz", ["read-only"] = "/readyz/read-only"} -- by the backend whose servers the services track
 local INTER_MS, FASTINTER_MS, TIMEOUT_S = 400, 100, 1

@@ -64,8 +64,8 @@ def workers(machine):
     return machine.run("pgrep -P $(systemctl show -P MainPID haproxy)").stdout.split()
 
 
-def reload_keeps_failover(lan, nodes, reload):
-    """The replaced process closes the sessions of a frozen node, but not everyone's. It ends with its last session."""
+def reload_keeps_failover(lan, nodes, reload, keeps_others=True):
+    """The replaced process closes the sessions of a frozen node, and with Lua not everyone's. It ends with its last session."""
     holder = until(lan.holder, "not exactly one machine has the address")
     victim = next(m for m in reversed(nodes) if m is not holder)
     sessions = []
@@ -81,7 +81,7 @@ def reload_keeps_failover(lan, nodes, reload):
     until(lambda: len(workers(holder)) > 1, "HAProxy is not reloaded")
     victim.must("kill -STOP $(systemctl show -P MainPID maild)")
     check(not any(map(answers, lost)), "a frozen node answers")
-    check(any(answers(s) for s in sessions if s not in lost), "the sessions of the other nodes are closed too")
+    check(not keeps_others or any(answers(s) for s in sessions if s not in lost), "the sessions of the other nodes are closed too")
     victim.must("kill -CONT $(systemctl show -P MainPID maild)")
     for session in sessions:
         session.file.close()
@@ -191,8 +191,11 @@ def sites_on_nodes(t):
 def separate(t):
     with Lan(t) as lan:
         nodes = behind_separate(lan, "", "", "")
-        for m in pair_start(lan, nodes[0]):
-            m.must(f"sed -i 's|#lua-load /etc/haproxy|lua-load /usr/share/merlion|' {MADE}/haproxy.cfg; systemctl restart haproxy")
+        pair = pair_start(lan, nodes[0])
+        lan.wait_login()
+        reload_keeps_failover(lan, nodes, lambda m: m.must("systemctl reload haproxy"), keeps_others=False)
+        nodes[0].write(LOCAL, "global\n lua-load /usr/share/merlion/haproxy-reload.lua\n hard-stop-after 20d\n")
+        each(lambda m: m.balance(nodes[0], pair=pair), pair)
         lan.wait_login()
         reload_keeps_failover(lan, nodes, lambda m: m.must("systemctl reload haproxy"))
         fails_over(lan)
