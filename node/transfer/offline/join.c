@@ -1,5 +1,6 @@
 #include "node/transfer/offline/join.h"
 
+#include "base/inside.h"
 #include "io/resolver.h"
 #include "node/core/cluster/zones.h"
 #include "node/transfer/offline/folder.h"
@@ -108,11 +109,14 @@ static int line_write(const char *line, struct buf *out, struct err_detail *e)
         buf_printf(out, "%s\n", line);
         return 0;
     }
+    const bool is_private = inside_private(host); /* the default route may lead there from a public address */
     a = resolver_address_with_port(a, port);
-    if (!source_find(&a))
-        return err_set(e, ERR_UNAVAILABLE, "a member listens on %s, and this machine has no address in that network",
-                       host);
+    const bool is_reached = source_find(&a);
     resolver_address_text(&a, host);
+    if (!is_reached || (is_private && !inside_private(host)))
+        return err_set(
+            e, ERR_UNAVAILABLE,
+            "a member has \"%s\", and this machine has no address in that network: add one, or omit --inherit", line);
     bool six = a.any.sa_family == AF_INET6;
     buf_printf(out, "%s%s%s%s:%u\n", key, six ? "[" : "", host, six ? "]" : "", port);
     return 0;

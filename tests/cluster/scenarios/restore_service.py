@@ -10,7 +10,8 @@ def backed_up(lan):
     old, backup = lan.add(1)[0], lan.dir / "backup"
     old.must(f"""mkdir -p /etc/merlion/tls; cp {lan.dir}/mail.{{pem,key}} /etc/merlion/tls
         sed -i 's|{lan.dir}/mail|/etc/merlion/tls/mail|' /usr/share/merlion/maild.conf
-        printf '\\n[limits]\\nlogin_s = 77 # by hand\\n' >>/usr/share/merlion/maild.conf""")
+        printf '\\n[limits]\\nlogin_s = 77 # by hand\\n' >>/usr/share/merlion/maild.conf
+        sed -i s/127.0.0.1:8443/10.9.0.1:8443/ /usr/share/merlion/maild.conf; ip address add 10.9.0.1/24 dev eth0""")
     old.create()
     lan.wait_login()
     with lan.imap() as session:
@@ -23,9 +24,18 @@ def backed_up(lan):
     return old, backup
 
 
+def private_join(lan, old):
+    """The default route leads to the console's private address from a public one."""
+    other = lan.add(5)[0]
+    token = old.ask(f"node add {other.name} {other.host}:7450")["token"]
+    r = other.run(f"ip route add default via {old.address}; merlion-setup --join --inherit --host {other.host}", token + "\n")
+    check(r.returncode == 1 and "10.9.0.1:8443" in r.stderr, f"a node that joins makes the console public: {r}")
+
+
 def run(t):
     with Lan(t) as lan:
         old, backup = backed_up(lan)
+        private_join(lan, old)
         new = lan.add(4)[0]
         new.must("echo merlion:x:0:0::/:/bin/false >>/etc/passwd; echo merlion:x:0: >>/etc/group")
         restore = f"merlion-setup --restore {backup} --inherit --host {new.host}"
@@ -39,7 +49,9 @@ def run(t):
         for more, said in ("--shared-address none --point 2020-01-01", "an earlier run"), ("--shared-address 192.0.2.255", "broadcast"):
             r = new.run(f"{restore} {more}")
             check(r.returncode == 1 and said in r.stderr, f"{more}: {r}")
-        new.must(f"{restore} --shared-address {OTHER_SHARED}")
+        r = new.run(f"{restore} --shared-address {OTHER_SHARED}")
+        check(r.returncode == 1 and "[listener console] listened on 10.9.0.1" in r.stderr, f"the private console is moved: {r}")
+        new.must(f"{restore} --shared-address {OTHER_SHARED} --listen 10.9.0.1=127.0.0.1")
         old.power_off()
         lan.wait_login(OTHER_SHARED)  # the client verifies the certificate
         with lan.imap(OTHER_SHARED) as session:
