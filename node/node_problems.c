@@ -25,11 +25,10 @@
 static void stall_problems(const struct node *n, struct conditions *out)
 {
     if (n->health.workers_hung)
-        condition_add(out, CONDITION_WORKER_HUNG, "no answer from %u of its %u worker threads: restart the node",
-                      n->health.workers_hung, workers_count(n->workers));
+        condition_add(out, CONDITION_WORKER_HUNG, "no answer from %u of its %u worker threads", n->health.workers_hung,
+                      workers_count(n->workers));
     if (log_is_dropping())
-        condition_add(out, CONDITION_LOG_DROPPING,
-                      "it drops log lines: check journald, or the program or file that takes its standard error");
+        condition_add(out, CONDITION_LOG_DROPPING, "it drops log lines");
 }
 
 static void disk_problems(struct node *n, struct conditions *out)

@@ -16,6 +16,7 @@
 #include "node/transfer/migration/state.h"
 #include "node/transport/domain/access.h"
 #include "node/transport/domain/tlsa.h"
+#include "replication/condition.h"
 
 enum { VOTERS_MIN = 3, DOMAINS_DEFAULT = 20, DNS_MS = 120000, ASK_MS = 2000, BACKUP_HOURS = 36 };
 
@@ -34,16 +35,14 @@ static json_t *row_new(const char *state, const char *next, json_t *detail)
 /* A next step with arguments, valid until the call ends. */
 #define STEP(c, ...) json_string_value(admin_own(c, json_sprintf(__VA_ARGS__)))
 
-/* A row for the first problem whose code has this prefix, or NULL. next: for a problem without a fix of its own. */
-static json_t *problem_row(const json_t *status, const char *prefix, const char *next)
+/* A row for the first problem of the topic, or NULL. next: for a problem without a fix of its own. */
+static json_t *problem_row(const json_t *status, enum condition_topic topic, const char *next)
 {
-    const json_t *codes = json_object_get(status, "codes");
-    for (size_t i = 0; i < json_array_size(codes); i++) {
-        const char *fix = json_string_value(json_array_get(json_object_get(status, "fixes"), i));
-        if (strncmp(json_string_value(json_array_get(codes, i)), prefix, strlen(prefix)) == 0)
-            return row_new("todo", fix[0] ? fix : next,
-                           json_incref(json_array_get(json_object_get(status, "problems"), i)));
-    }
+    const json_t *one;
+    for (size_t i = 0; (one = json_array_get(json_object_get(status, "conditions"), i)); i++)
+        if (condition_kinds[condition_code_find(json_slice(json_object_get(one, "code")))].topic == topic)
+            return TODO(json_member_is(one, "fix", "") ? next : json_get_text(one, "fix"), "%s: %s",
+                        json_get_text(one, "subject"), json_get_text(one, "detail"));
     return NULL;
 }
 
@@ -208,13 +207,12 @@ static json_t *filter_check(struct admin_call *c, struct store_view *v, const js
     if (setting_equals(v, SETTING_FILTER_EXPECTED, "no"))
         return SKIPPED("filter.expected is no");
     for (size_t i = 0; (one = json_array_get(json_object_get(status, "notices"), i)); i++)
-        if (json_member_is(one, "code", "no-spam-filter"))
+        if (json_member_is(one, "code", condition_kinds[CONDITION_NO_SPAM_FILTER].code))
             return TODO("merlion-setup --spam-filter",
                         "%s%s no spam filter: run the next step there, and restart maild",
                         json_string_value(json_array_get(json_object_get(one, "nodes"), 0)),
                         json_array_size(json_object_get(one, "nodes")) > 1 ? " and others have" : " has");
-    json_t *row = problem_row(status, "filter-", "mailctl status");
-    row = row ? row : problem_row(status, "milter-", "mailctl status");
+    json_t *row = problem_row(status, TOPIC_FILTER, "mailctl status");
     for (size_t i = 0; !row && (one = json_array_get(json_object_get(status, "members"), i)); i++)
         if (!json_member_is(one, "role", "invited") && json_is_null(json_object_get(one, "uptime_ms")))
             row = UNKNOWN("mailctl status", "%s does not respond", json_get_text(one, "name"));
@@ -253,8 +251,7 @@ static json_t *alerts_check(struct admin_call *c, struct store_view *v, const js
         return is_off
                    ? SKIPPED("alert.to is none")
                    : TODO("mailctl settings set alert.to ADDRESS", "no alert goes to an address outside the cluster");
-    json_t *row = problem_row(status, "alert-", "mailctl alert test");
-    row = row ? row : problem_row(status, "heartbeat-", "mailctl alert test");
+    json_t *row = problem_row(status, TOPIC_ALERTS, "mailctl alert test");
     return row ? row : DONE("alerts go to %s", json_get_text(outside, "name"));
 }
 
@@ -299,7 +296,7 @@ static json_t *backup_check(struct admin_call *c, struct store_view *v, const js
                    : "mailctl backup set --endpoint URL --region REGION --bucket BUCKET --access-key KEY --key-to FILE";
     if (setting_number(v, SETTING_ALERT_NO_BACKUP_S, UINT32_MAX) == 0)
         return SKIPPED("alert.no_backup_s is 0");
-    json_t *row = problem_row(status, "backup-", "mailctl backup status");
+    json_t *row = problem_row(status, TOPIC_BACKUP, "mailctl backup status");
     if (row)
         return row;
     if (!json_is_integer(age))
