@@ -23,9 +23,8 @@ struct member_report {
 struct report_exchange {
     struct conditions found; /* replication_report */
     struct bytes *own[PART_KINDS];
-    struct task
-        sending;    /* its `run` is set while it is posted, so that reports do not pile up behind a blocked thread */
-    int64_t due_ms; /* steady clock; 0: something has changed */
+    struct task sending; /* `run` is set while it is posted: reports must not pile up behind a blocked thread */
+    int64_t due_ms;      /* steady clock; 0: something has changed */
     struct report_part others[REPLICATION_MEMBERS_MAX][PART_KINDS];
 };
 
