@@ -96,7 +96,7 @@ ADMIN_OPERATION(node_ok_to_stop, 1605, ok_to_stop,
     .looks = true,
     .summary = "Check whether a node can be stopped without an outage",
     .about = "Exits with 0 if the other nodes can do without this one now, and with 1 if stopping it has one of these risks:\n\n"
-             "  quorum       no majority of the voters would be left\n"
+             "  quorum       no voter that can lead would have links to a majority of the voters\n"
              "  zones        writes need two zones (`acknowledge.zones`), and no second one would be left\n"
              "  clients      no other node serves clients, or only one that fails its self-test\n"
              "  bodies       no other node is up to date and has all message bodies\n"
@@ -104,8 +104,9 @@ ADMIN_OPERATION(node_ok_to_stop, 1605, ok_to_stop,
              "  drill        a failover drill is running\n"
              "  restart      a rolling restart is running\n"
              "  maintenance  another node has the maintenance turn\n\n"
-             "Nodes that are down, draining, syncing or out of disk space do not count. The answer reserves nothing, so "
-             "stop one node at a time, and ask again before the next. `mailctl cluster restart` does that for a restart.",
+             "Nodes that are down, draining, syncing or out of disk space do not count, nor do those that this node cannot reach, or "
+             "that would have no link to the leader. The answer reserves nothing, so stop one node at a time, and ask again before "
+             "the next. `mailctl cluster restart` does that for a restart.",
     .manual = "guide/failover.md",
     .examples = "mailctl node ok-to-stop && systemctl stop maild\nmailctl node ok-to-stop n2 --json\n",
     .args = {{"name", ADMIN_STRING, .positional = true, .help = "the node to stop (default: this one)"}},
