@@ -68,16 +68,17 @@ groups:
           summary: "The cluster's clocks have jumped by {{ $value | humanizeDuration }}"
           description: "Correct the clocks. If they are right, run: mailctl cluster confirm-time"
 
-      # ---- every problem of mailctl status, except for the codes that other rules cover ----
+      # ---- every problem of mailctl status, also one of a later release ----
+      # The listed codes have rules of their own, with other metrics. They are left out only while some such rule is active.
       - alert: MerlionGraveProblem
-        expr: max by (job, code) (merlion_problems{grave="yes",code!~"disk-stalled|worker-hung|second-zone-away|mail-in-one-zone|replicas-differ|bodies-lost|(disk|state|memory)-full|storage-packs-damaged"}) > 0
+        expr: max by (job, code) (merlion_problems{grave="yes"}) > 0 unless on (job, code) (merlion_problems{code=~"disk-stalled|worker-hung|second-zone-away|mail-in-one-zone|replicas-differ|bodies-lost|(disk|state|memory)-full|storage-packs-damaged"} and on (job) ALERTS{alertname=~"Merlion.*",alertname!~"Merlion(Grave)?Problem"})
         for: 2m
         labels: { severity: page }
         annotations:
           summary: "The cluster reports the problem {{ $labels.code }}"
           description: "mailctl status shows the nodes, the cause and the runbook. reference/problems.md lists the codes."
       - alert: MerlionProblem
-        expr: max by (job, code) (merlion_problems{grave="no",code!~"no-leader|unreachable|clock-(skew|jump)|log-dropping|disk-(corrupt|filling)|body-link-stalled|backup-(drill-failed|directory-damaged|stale)|outbound-rate-limited|(filter|milter)-unreachable|parser-unavailable|(message|request)-blocked|sending-suspended|storage-(failing|packs-shared|recall-blocked)|directory-sync-(stale|held)|oidc-provider-failing"}) > 0
+        expr: max by (job, code) (merlion_problems{grave="no"}) > 0 unless on (job, code) (merlion_problems{code=~"no-leader|unreachable|clock-(skew|jump)|log-dropping|disk-(corrupt|filling)|body-link-stalled|backup-(drill-failed|directory-damaged|stale)|outbound-rate-limited|(filter|milter)-unreachable|parser-unavailable|(message|request)-blocked|sending-suspended|storage-(failing|packs-shared|recall-blocked)|directory-sync-(stale|held)|oidc-provider-failing"} and on (job) ALERTS{alertname=~"Merlion.*",alertname!~"Merlion(Grave)?Problem"})
         for: 10m
         labels: { severity: ticket }
         annotations:

@@ -48,6 +48,7 @@ tests:
       - { series: 'merlion_problems{job="merlion",instance="n2",code="resolver-unavailable",grave="yes"}', values: 2x60 }
       - { series: 'merlion_problems{job="merlion",instance="n1",code="connection-limit",grave="yes"}', values: 0x60 }
       - { series: 'merlion_problems{job="merlion",instance="n1",code="disk-full",grave="yes"}', values: 1x60 }
+      - { series: 'merlion_disk_full{job="merlion",instance="n1"}', values: 1x60 }
       - { series: 'merlion_problems{job="merlion",instance="n1",code="backup-node-removed",grave="no"}', values: 1x60 }
       - { series: 'merlion_problems{job="merlion",instance="n1",code="unreachable",grave="no"}', values: 1x60 }
     promql_expr_test:
@@ -56,6 +57,20 @@ tests:
         exp_samples:
           - { labels: '{alertname="MerlionGraveProblem"}', value: 1 }
           - { labels: '{alertname="MerlionProblem"}', value: 1 }
+          - { labels: '{alertname="MerlionRefusesMail"}', value: 1 }
+
+  - name: new codes, and a problem that its own rule misses, as when Prometheus reaches a node that the others do not
+    interval: 30s
+    input_series:
+      - { series: 'merlion_problems{job="merlion",instance="n1",code="disk-full-soon",grave="yes"}', values: 1x60 }
+      - { series: 'merlion_problems{job="merlion",instance="n1",code="unreachable-later",grave="no"}', values: 1x60 }
+      - { series: 'merlion_problems{job="merlion",instance="n1",code="unreachable",grave="no"}', values: 1x60 }
+    promql_expr_test:
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="MerlionGraveProblem"}', value: 1 }
+          - { labels: '{alertname="MerlionProblem"}', value: 2 }
 
   - name: a tiebreaker is never ready, and a slow node, a bad link and a stalled disk are named
     interval: 30s
