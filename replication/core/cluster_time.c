@@ -14,7 +14,7 @@
 
 #include <stdlib.h>
 
-enum { STATUS_FRESH_MS = 5000, COMPLAIN_MS = 60 * 1000, CONFIRMED_WITHIN_MS = 60 * 1000 };
+enum { POLL_LATE_MS = 100, STATUS_FRESH_MS = 5000, COMPLAIN_MS = 60 * 1000, CONFIRMED_WITHIN_MS = 60 * 1000 };
 
 static int order(const void *a, const void *b)
 {
@@ -205,12 +205,38 @@ int64_t cluster_time_tell(struct replication *r)
     return core_is_leader(r) && trusted_now(r, &cluster) && cluster > 0 ? cluster : 0;
 }
 
-void cluster_time_told(struct replication *r, uint64_t time_ms, const struct clock_guard *guard)
+/* A reading that is up to age_ms old gives a range for the present. Of that range, this is the closest to what was expected. So a
+ * delay is never taken for a step back, and a real step is followed as far as it is proven. */
+static int64_t reading_advance(int64_t reading_ms, int64_t age_ms, int64_t expected_ms)
 {
-    if (core_is_leader(r) || time_ms == 0 || !guard->known)
-        return;
-    r->clock_guard = *guard;
+    if (expected_ms > reading_ms + age_ms)
+        return reading_ms + age_ms;
+    return expected_ms > reading_ms ? expected_ms : reading_ms;
+}
+
+bool cluster_time_told(struct replication *r, uint64_t time_ms, struct clock_guard guard)
+{
+    if (core_is_leader(r) || time_ms == 0 || !guard.known)
+        return true;
+    guard.offset_ms = reading_advance(guard.offset_ms, POLL_LATE_MS, r->clock_guard.offset_ms);
+    if (!r->clock_guard.known || guard.offset_ms < r->clock_guard.offset_ms)
+        return false;
+    r->clock_guard = guard;
     guard_publish(r);
+    return true;
+}
+
+void cluster_time_answered(struct replication *r, struct member_status *m, struct clock_guard *guard, int64_t asked_ms)
+{
+    const struct clock_guard *own = &r->clock_guard;
+    const int64_t now = clock_steady_ms(), offset_ms = own->known ? own->offset_ms : clock_wall_ms() - now;
+    if (m->clock_ms)
+        m->clock_ms = reading_advance(m->clock_ms, now - asked_ms, now + offset_ms + own->jump_ms);
+    guard->offset_ms = reading_advance(guard->offset_ms, now - asked_ms, offset_ms);
+    if (guard->known && m->leader && (core_leader(r) == m->id || core_leader(r) == 0)) {
+        r->clock_guard = *guard;
+        guard_publish(r);
+    }
 }
 
 static bool is_known(struct replication *r)

@@ -6,7 +6,6 @@
 #include "base/slice.h"
 #include "replication/core/clock_guard.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {
@@ -28,6 +27,7 @@ int64_t cluster_time_limit(int64_t time_ms, int64_t cluster_ms, int64_t state_ms
  * at first, the same one each time. Any thread. */
 int64_t cluster_time_go_on(_Atomic int64_t *ahead_ms, int64_t state_ms, int64_t steady_ms);
 
+struct member_status;
 struct replication;
 /* What the middle one of the members' clocks shows now. False while less than a majority of the voters' are known. */
 bool cluster_time_now(struct replication *r, int64_t *now_r);
@@ -38,6 +38,10 @@ bool cluster_time_tick(struct replication *r, int64_t now);
 /* What the leader tells with its poll, so that every member knows the cluster's clock (replication_clock_ms): 0 when
  * it does not know. It is trusted time. */
 int64_t cluster_time_tell(struct replication *r);
-void cluster_time_told(struct replication *r, uint64_t time_ms, const struct clock_guard *guard);
+/* A poll may have waited for any time, so it only advances a known time. False: the caller must ask the leader instead. */
+bool cluster_time_told(struct replication *r, uint64_t time_ms, struct clock_guard guard);
+/* For the answer to a status request that was sent at asked_ms (steady clock). Corrects m->clock_ms and the guard for the time that
+ * the answer may have waited. A follower takes the time of its leader. */
+void cluster_time_answered(struct replication *r, struct member_status *m, struct clock_guard *guard, int64_t asked_ms);
 
 #endif

@@ -30,7 +30,8 @@ struct status_wait {
 struct ask {
     struct replication *r;
     uint64_t serial, peer; /* serial 0: a poll */
-    bool standby_poll;
+    bool is_exclusive;     /* peer.polled is set until the answer */
+    int64_t sent_ms;
 };
 
 void status_init(struct replication *r)
@@ -100,29 +101,7 @@ static struct scrub_status own_scrub(struct replication *r)
 
 static void text_copy(char *out, size_t n, struct slice s)
 {
-    s = slice_first(s, n - 1);
-    if (s.n)
-        memcpy(out, s.p, s.n);
-    out[s.n] = 0;
-}
-
-/* ---- asked by others ---- */
-
-void status_asked(struct replication *r, const struct link *l, struct origin o, struct slice payload)
-{
-    acked_check(r, payload);
-    struct buf b = {0};
-    struct reader in = {.in = slice_from(payload, ACKED_BYTES)};
-    uint64_t time_ms = read_u64(&in);
-    uint8_t space = read_u8(&in);
-    const struct clock_guard guard = clock_guard_read(&in, clock_steady_ms());
-    cluster_time_told(r, time_ms, &guard);
-    core_space_told(r, space);
-    const struct member_report own = member_report_own(r);
-    member_report_write(&own, clock_steady_ms(), &b);
-    (void)report_0_8_answer_write(l, &own.conditions, &b);
-    core_answer(r, o, buf_slice(&b), (struct slice){NULL, 0});
-    buf_close(&b);
+    (void)snprintf(out, n, "%.*s", (int)s.n, s.n ? (const char *)s.p : "");
 }
 
 static void status_done(struct status_wait *w);
@@ -214,7 +193,7 @@ void status_applied(struct replication *r, int64_t now)
     }
 }
 
-/* ---- asking others ---- */
+/* ---- status requests ---- */
 
 /* Keeps what this node knows about the member itself. */
 static void answer_fill(struct member_status *m, const struct peer *p)
@@ -263,30 +242,31 @@ static void peer_answered(void *arg, int status, struct slice payload)
     struct replication *r = a->r;
     struct peer *p = core_peer(r, a->peer);
     struct status_wait *w = a->serial ? wait_find(r, a->serial) : NULL;
-    if (p && a->standby_poll)
+    if (p && a->is_exclusive)
         p->polled = false;
-    mem_free(a);
     struct member_report report = {};
     if (status == 0 && !report_0_8_answer_read(payload, &report))
         status = member_report_read(payload, clock_steady_ms(), &report);
     if (status == 0 && p && report.status.id == p->id) {
         struct member_status *m = w ? member_of(w->s, p->id) : NULL;
+        cluster_time_answered(r, &report.status, &report.clock_guard, a->sent_ms);
         answer_take(p, &report);
         if (m)
             answer_fill(m, p);
     }
     conditions_close(&report.conditions);
+    mem_free(a);
     if (w)
         outstanding_less(w);
 }
 
-static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, unsigned timeout_ms, bool standby_poll)
+static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, unsigned timeout_ms, bool is_exclusive)
 {
     struct link *l = core_link(r, p->id);
     if (!l)
         return false;
     struct ask *a = mem_zalloc(sizeof *a);
-    *a = (struct ask){r, serial, p->id, standby_poll};
+    *a = (struct ask){r, serial, p->id, is_exclusive, clock_steady_ms()};
     struct buf payload = {0};
     acked_encode(r, p, buf_reserve(&payload, ACKED_BYTES));
     buf_commit(&payload, ACKED_BYTES);
@@ -300,6 +280,25 @@ static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, uns
         return false;
     }
     return true;
+}
+
+void status_asked(struct replication *r, const struct link *l, struct origin o, struct slice payload)
+{
+    acked_check(r, payload);
+    struct buf b = {0};
+    struct reader in = {.in = slice_from(payload, ACKED_BYTES)};
+    uint64_t time_ms = read_u64(&in);
+    uint8_t space = read_u8(&in);
+    const struct clock_guard guard = clock_guard_read(&in, clock_steady_ms());
+    struct peer *p = core_peer(r, link_peer(l));
+    if (!cluster_time_told(r, time_ms, guard) && p && !p->polled)
+        p->polled = peer_ask(r, p, 0, STATUS_MS, true);
+    core_space_told(r, space);
+    const struct member_report own = member_report_own(r);
+    member_report_write(&own, clock_steady_ms(), &b);
+    (void)report_0_8_answer_write(l, &own.conditions, &b);
+    core_answer(r, o, buf_slice(&b), (struct slice){NULL, 0});
+    buf_close(&b);
 }
 
 void status_poll(struct replication *r)
@@ -350,7 +349,7 @@ static void digests_ask(struct status_wait *w, uint64_t index)
         if (!l)
             continue;
         struct ask *a = mem_zalloc(sizeof *a);
-        *a = (struct ask){r, w->serial, p->id, false};
+        *a = (struct ask){.r = r, .serial = w->serial, .peer = p->id};
         if (link_request(l, LINK_DIGEST, slice_make(q, sizeof q), (struct slice){NULL, 0}, DIGEST_MS, peer_digest, a) ==
             0)
             w->outstanding++;
@@ -402,7 +401,7 @@ static void marker_ask(struct status_wait *w)
         w->outstanding += proposals_marker(r, (struct origin){0, w->serial}) == 0;
     } else if (l) {
         struct ask *a = mem_zalloc(sizeof *a);
-        *a = (struct ask){r, w->serial, core_leader(r), false};
+        *a = (struct ask){.r = r, .serial = w->serial, .peer = core_leader(r)};
         if (link_request(l, LINK_DIGEST, slice_make(q, sizeof q), (struct slice){NULL, 0}, DIGEST_MS, leader_marked,
                          a) == 0)
             w->outstanding++;

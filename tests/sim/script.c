@@ -113,6 +113,8 @@ void script_main(void *arg)
     if (plan.reads) {
         round_trips_check();
         settle();
+        stale_time_check();
+        settle();
     }
     if (plan.audit) {
         keys_check();

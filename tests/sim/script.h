@@ -213,6 +213,7 @@ void fault_clone(void); /* while no other fault is under way */
 
 /* ---- script_clocks.c ---- */
 void clock_jumps_run(void *arg); /* for plan.trouble_us */
+void stale_time_check(void);     /* while no fault is under way */
 
 /* ---- script_keys.c ---- */
 void keys_check(void); /* while no fault is under way */

@@ -280,14 +280,6 @@ static bool repeat_mark(struct uptime *u, int64_t start_s, int64_t end_s, struct
     return start_s < u->repeat_end_s;
 }
 
-/* After a pause, as in a failover drill, a node reads the leader's old messages, and its idea of the cluster's time goes back for a
- * moment. A round that began then does not show that the clocks were set back. */
-static bool is_misdated(const struct uptime *u, const struct probe_sample *s)
-{
-    return s->time_ms / 1000 < u->sample_start_s && !uptime_sample_has(s, PROBE_DOWN) &&
-           replication_clock_ms(u->services->replication) / 1000 >= u->sample_start_s;
-}
-
 static void sampled(void *arg, const struct probe_sample *sample)
 {
     struct uptime *u = arg;
@@ -296,7 +288,7 @@ static void sampled(void *arg, const struct probe_sample *sample)
     struct buf series = {0};
     int64_t end_s = (s.time_ms + s.interval_ms) / 1000;
     replication_now(u->services->replication, &now);
-    if (!u->is_running || !is_dated_reliably(u, &s, now.clock_known) || is_misdated(u, &s))
+    if (!u->is_running || !is_dated_reliably(u, &s, now.clock_known))
         return;
     s.is_repeat = now.clock_known && repeat_mark(u, s.time_ms / 1000, end_s, &series);
     pthread_mutex_lock(&u->lock);
