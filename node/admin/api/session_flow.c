@@ -257,12 +257,22 @@ static void written(struct task *t)
     frame_wake(&container_of(t, struct session_flow, write.task)->co->frame);
 }
 
+static void logout_save(void *flow)
+{
+    struct session_flow *f = flow;
+    f->write.status = web_logout_save(f->request->host->services, f->request->host->config->data, &f->write);
+}
+
 int session_write(struct session_flow *f, enum web_login_action action)
 {
     f->write.task.run = written;
     f->write.home = frame_home(&f->co->frame);
     f->write.action = action;
     f->write.is_local = f->is_read_only;
+    if (f->is_read_only && frame_work(&f->co->frame, f->request->host->services->behind, 1, logout_save, f))
+        return ERR_CANCELED;
+    if (f->is_read_only && f->write.status)
+        return f->write.status;
     web_login_write_start(f->request->host->services, &f->write);
     (void)frame_wait(&f->co->frame);
     if (f->write.status == 0)

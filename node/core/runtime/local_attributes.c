@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdlib.h>
+#include <stdio.h>
 
 enum { KEY_SIZE = 160 };
 
@@ -27,18 +27,11 @@ void local_attributes_open(void)
     pthread_mutex_unlock(&lock);
 }
 
-void local_attributes_close(const char *name, void (*each)(void *arg, uint64_t account, struct slice value), void *arg)
+void local_attributes_close(void)
 {
     pthread_mutex_lock(&lock);
-    json_t *all = atomic_exchange(&values, NULL);
+    json_decref(atomic_exchange(&values, NULL));
     pthread_mutex_unlock(&lock);
-    for (void *at = json_object_iter(all); at && each; at = json_object_iter_next(all, at)) {
-        char *rest;
-        const uint64_t account = strtoull(json_object_iter_key(at), &rest, 10);
-        if (strcmp(rest + 1, name) == 0)
-            each(arg, account, json_slice(json_object_iter_value(at)));
-    }
-    json_decref(all);
 }
 
 struct slice local_attribute_get(struct store_view *v, struct arena *a, uint64_t account, const char *name)

@@ -7,8 +7,7 @@
 #include "store/store.h"
 
 void local_attributes_open(void);
-/* Forgets all. First it calls `each` for those of that name. */
-void local_attributes_close(const char *name, void (*each)(void *arg, uint64_t account, struct slice value), void *arg);
+void local_attributes_close(void); /* forgets all */
 
 /* The local value, in the arena, or else the stored one. Empty if there is neither. */
 struct slice local_attribute_get(struct store_view *v, struct arena *a, uint64_t account, const char *name);

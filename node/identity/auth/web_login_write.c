@@ -1,11 +1,17 @@
 #include "node/identity/auth/web_login_write.h"
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "node/identity/auth/admission.h"
 #include "node/identity/auth/link_attribute.h"
 #include "node/core/runtime/attribute_update.h"
 #include "store/attribute_value.h"
-#include "node/core/runtime/local_attributes.h"
+
+#include <dirent.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
 
 /* Each round has a winner, so this many writers of one account all succeed. */
 enum { ROUNDS_MAX = 50 };
@@ -146,6 +152,7 @@ void web_login_write_start(struct services *services, struct web_login_write *wr
                                            .name = WEB_LOGINS_ATTRIBUTE,
                                            .rounds_max = ROUNDS_MAX,
                                            .is_local = write->is_local,
+                                           .synced = write->synced,
                                            .decide = update_decide,
                                            .done = update_done};
     attribute_update_start(&op->update);
@@ -164,33 +171,53 @@ void web_login_write_detach(struct services *services, const struct web_login_wr
     web_login_write_start(services, copy);
 }
 
-/* ---- after read-only service ---- */
+/* ---- logouts without a quorum ---- */
 
-struct replay {
-    struct services *services;
-    struct task_queue *home;
-    int64_t until_ms;
-};
+#define LOGOUT_FILE "logout-%" PRIu64 "-%" PRIu64 /* the account, and the login */
 
-static void logouts_replay(void *arg, uint64_t account, struct slice value)
+int web_logout_save(struct services *services, const char *directory, const struct web_login_write *write)
 {
-    const struct replay *r = arg;
+    const uint64_t id = write->action == WEB_LOGIN_REMOVE ? write->login.id : write->replaces;
+    char path[PATH_MAX];
     struct store_view *v;
-    struct web_logins local;
     struct web_logins stored;
-    if (store_view_open(r->services->store, &v))
-        return;
-    web_logins_decode(attribute_value(v, owner_account(account), WEB_LOGINS_ATTRIBUTE), &stored);
+    const int rc = store_view_open(services->store, &v);
+    if (rc)
+        return rc;
+    web_logins_decode(attribute_value(v, owner_account(write->account), WEB_LOGINS_ATTRIBUTE), &stored);
     store_view_close(&v);
-    web_logins_decode(value, &local);
-    for (const struct web_login *l = stored.all; l < stored.all + stored.n; l++)
-        if (l->created_ms < r->until_ms && !web_logins_find(&local, l->id))
-            web_login_write_detach(
-                r->services, &(struct web_login_write){
-                                 .home = r->home, .action = WEB_LOGIN_REMOVE, .account = account, .login.id = l->id});
+    (void)snprintf(path, sizeof path, "%s/" LOGOUT_FILE, directory, write->account, id);
+    const int error = web_logins_find(&stored, id) ? file_replace(path, SLICE_LITERAL(""), FILE_DURABLE) : 0;
+    return error ? err_from_errno(error) : 0;
 }
 
-void web_logins_local_end(struct services *services, struct task_queue *home, int64_t until_ms)
+struct replay {
+    struct web_login_write write;
+    char path[PATH_MAX];
+};
+
+static void replayed(struct task *t)
 {
-    local_attributes_close(WEB_LOGINS_ATTRIBUTE, logouts_replay, &(struct replay){services, home, until_ms});
+    struct replay *r = container_of(t, struct replay, write.task);
+    if (!r->write.is_local && (r->write.status == 0 || r->write.status == ERR_NOTFOUND))
+        (void)unlink(r->path);
+    mem_free(r);
+}
+
+bool web_logouts_replay(struct services *services, struct task_queue *home, const char *directory, bool is_local)
+{
+    struct web_login_write write = {
+        .task.run = replayed, .home = home, .action = WEB_LOGIN_REMOVE, .is_local = is_local, .synced = true};
+    DIR *files = opendir(directory);
+    if (!files)
+        return true;
+    for (const struct dirent *file = readdir(files); file; file = readdir(files))
+        if (sscanf(file->d_name, LOGOUT_FILE, &write.account, &write.login.id) == 2) {
+            struct replay *r = mem_alloc(sizeof *r);
+            r->write = write;
+            (void)snprintf(r->path, sizeof r->path, "%s/%s", directory, file->d_name);
+            web_login_write_start(services, &r->write);
+        }
+    closedir(files);
+    return write.account != 0;
 }

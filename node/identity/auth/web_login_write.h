@@ -24,7 +24,7 @@ struct web_login_write {
     uint64_t replaces;      /* the id of the browser's previous login, or 0 */
     /* account_password_version of the password that was checked; 0: none was. */
     uint64_t password_version;
-    bool is_local; /* as in struct attribute_update */
+    bool is_local, synced; /* as in struct attribute_update */
 
     /*   ERR_DENIED    the account may not log in, or has another password by now
      *   ERR_NOTFOUND  no such account or login
@@ -39,9 +39,13 @@ void web_login_write_start(struct services *services, struct web_login_write *wr
 
 /* The same, when nobody waits for the result. `write` is copied, and its task is not used. */
 void web_login_write_detach(struct services *services, const struct web_login_write *write);
-/* The quorum has returned: closes local_attributes.h, and with it the logins that were made without one. Stored logins from before
- * until_ms that were ended on this node alone are now ended everywhere. On the thread of `home`. */
-void web_logins_local_end(struct services *services, struct task_queue *home, int64_t until_ms);
+
+/* Without a quorum, before the local write: if that ends a stored login, records this as an empty file in `directory`. Blocks. */
+[[nodiscard]] int web_logout_save(struct services *services, const char *directory,
+                                  const struct web_login_write *write);
+/* Starts to end the logins of all such files, each of which is deleted once that is committed. With is_local, they end at once, but
+ * only in local_attributes.h. False: there is no such file. On the thread of `home`. */
+bool web_logouts_replay(struct services *services, struct task_queue *home, const char *directory, bool is_local);
 
 /* The decision alone. list: as stored, to be changed. stamp: web_login_stamp. Returns the status. Pure. */
 int web_login_write_apply(struct web_login_write *write, struct web_logins *list, uint64_t stamp, int64_t now_ms);

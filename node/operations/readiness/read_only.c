@@ -10,13 +10,16 @@
 enum {
     CONFIRM_MS = 1000, /* between read barriers */
     BEHIND_MS = 5000,  /* a node whose last barrier began so long before it lost contact was not up to date */
+    REPLAY_MS = 2000,  /* between attempts to replicate logouts */
     RIVAL_MS = 2500,
 };
 
 struct read_only {
     struct services *services;
     struct read_barrier barrier;
-    bool is_asking, is_lost, has_served;
+    const char *directory;
+    bool is_asking, is_lost;
+    int64_t replay_ms; /* when to look for logouts that are not replicated yet; INT64_MAX: there are none */
     int64_t asked_ms, asked_cluster_ms, confirmed_cluster_ms;
     struct read_only_facts facts;
     uint64_t applied;
@@ -79,13 +82,6 @@ static void confirm(struct read_only *r)
     replication_read(r->services->replication, &r->barrier);
 }
 
-static void quorum_returned(struct read_only *r)
-{
-    if (r->has_served)
-        web_logins_local_end(r->services, r->barrier.home, r->services->read_only.as_of_ms + BEHIND_MS);
-    r->has_served = r->facts.is_turned_off = false;
-}
-
 /* ---- without one ---- */
 
 /* Only one survivor serves, because each has its own web logins. PART_READ_ONLY is the applied index of one that could. */
@@ -123,8 +119,8 @@ static void publish(struct read_only *r)
     } else {
         log_event(LOG_WARN, "serving read-only without a quorum", LOG_U("applied", r->applied));
         r->services->read_only.as_of_ms = r->confirmed_cluster_ms;
-        r->has_served = true;
         local_attributes_open();
+        web_logouts_replay(r->services, r->barrier.home, r->directory, true); /* those of an earlier outage */
     }
     r->services->read_only.level = level;
 }
@@ -144,8 +140,15 @@ void read_only_tick(struct read_only *r, const struct replication_now *now, bool
         rivals_compare(r, now->id);
     candidacy_report(r, now->writable);
     publish(r);
-    if (has_returned)
-        quorum_returned(r);
+    if (has_returned) {
+        local_attributes_close();
+        r->facts.is_turned_off = false;
+        r->replay_ms = 0;
+    }
+    if (now->writable && r->facts.now_ms >= r->replay_ms) {
+        const bool has_any = web_logouts_replay(r->services, r->barrier.home, r->directory, false);
+        r->replay_ms = has_any ? r->facts.now_ms + REPLAY_MS : INT64_MAX;
+    }
 }
 
 void read_only_turn_off(struct read_only *r, bool is_off)
@@ -159,10 +162,11 @@ static double is_active(void *services)
     return services_read_only(services) != READ_ONLY_OFF;
 }
 
-struct read_only *read_only_new(struct services *s, struct task_queue *home, struct metrics *m)
+struct read_only *read_only_new(struct services *s, struct task_queue *home, struct metrics *m, const char *directory)
 {
     struct read_only *r = mem_zalloc(sizeof *r);
     r->services = s;
+    r->directory = directory;
     r->barrier = (struct read_barrier){.task.run = confirmed, .home = home};
     metrics_gauge(m, "merlion_read_only", "1 while this node lets users read their mail without a quorum", NULL,
                   is_active, s);
@@ -171,7 +175,7 @@ struct read_only *read_only_new(struct services *s, struct task_queue *home, str
 
 void read_only_free(struct read_only **r)
 {
-    local_attributes_close(NULL, NULL, NULL);
+    local_attributes_close();
     mem_free(*r);
     *r = NULL;
 }

@@ -20,7 +20,8 @@ const char *read_only_hindrance(const struct read_only_facts *f);
 
 struct read_only;
 
-struct read_only *read_only_new(struct services *s, struct task_queue *home, struct metrics *m);
+/* directory: the data directory; borrowed. */
+struct read_only *read_only_new(struct services *s, struct task_queue *home, struct metrics *m, const char *directory);
 /* A few times a second, on a member. is_serving: the listeners are open for clients. */
 void read_only_tick(struct read_only *r, const struct replication_now *now, bool is_serving);
 /* Holds until a lost quorum has returned. */
