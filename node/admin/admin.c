@@ -313,11 +313,20 @@ static void preview_run(struct admin_call *c)
         admin_dry_run(c, handler_run);
 }
 
+/* Self-service is a part of webmail, so quorum_loss.read serves it. */
+static bool is_read_only(const struct admin_call *c)
+{
+    return c->principal.login && c->principal.role == ROLE_USER && services_read_only(c->host->services);
+}
+
 /* Every preview follows a barrier. */
 static void call_dispatch(struct admin_call *c)
 {
     enum admin_barrier barrier = c->request.verb->barrier;
-    if (c->request.preview)
+    if (is_read_only(c) && !admin_request_only_looks(&c->request) &&
+        !slice_eq(slice_str(c->request.verb->route.method), SLICE_LITERAL("GET")))
+        admin_fail(c, ERR_UNAVAILABLE, "try again later", "this server has no quorum, and is read-only");
+    else if (c->request.preview)
         admin_synced(c, preview_run);
     else if (barrier == BARRIER_REQUIRED)
         admin_synced(c, handler_run);
@@ -443,7 +452,10 @@ static void barrier_begin(struct admin_call *c, admin_handler *then, void (*run)
     c->then = then;
     c->barrier = (struct read_barrier){.task.run = run, .home = &c->host->loop->queue};
     c->barrier.deadline_ms = clock_steady_ms() + wait_ms;
-    replication_read(c->host->services->replication, &c->barrier);
+    if (is_read_only(c))
+        task_post(c->barrier.home, &c->barrier.task);
+    else
+        replication_read(c->host->services->replication, &c->barrier);
 }
 
 uint32_t admin_format(const struct admin_call *c)

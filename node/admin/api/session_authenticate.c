@@ -51,8 +51,8 @@ static bool works_without_quorum(struct api_request *r)
 
 bool session_is_read_only(struct api_request *r)
 {
-    static const char *const names[] = {"session show", "session create", "session end", "session oidc",
-                                        "session oidc callback"};
+    static const char *const names[] = {"session show", "session create",        "session end",
+                                        "session oidc", "session oidc callback", "sieve read"};
     struct slice token;
     if (services_read_only(r->host->services) == READ_ONLY_OFF || !(r->call->surfaces & HTTP_SURFACE_WEBMAIL) ||
         bearer_read(r->call, &token))
@@ -60,7 +60,7 @@ bool session_is_read_only(struct api_request *r)
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(api_exchange_of(r)->target.name, names[i]) == 0)
             return true;
-    return false;
+    return !api_exchange_of(r)->target.endpoint; /* admin_run refuses an operation, unless it only reads */
 }
 
 /* Scripts, which have tokens, wait for an election as mailctl does. */

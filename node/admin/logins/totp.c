@@ -179,6 +179,7 @@ static void request_start(struct admin_call *c)
     r->account = t->user.owner.account;
     r->by_other = c->principal.account != r->account;
     r->login = c->principal.login;
+    r->is_local = r->action == TOTP_SHOW && services_read_only(c->host->services);
     totp_request_start(c->host->services, r);
 }
 

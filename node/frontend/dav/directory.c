@@ -148,7 +148,7 @@ bool dav_directory_prepare(struct dav_request *r)
 {
     Merlion__Command command;
     uint8_t first[USER_CHANGE_BYTES] = {0};
-    if (log_of(r).n)
+    if (log_of(r).n || r->base.client.is_read_only)
         return true;
     random_bytes(first, 8);
     Merlion__AttributeChange *change =
@@ -225,11 +225,15 @@ int dav_directory_changes(struct dav_request *r, struct slice token,
                           bool (*each)(void *arg, struct slice name, const struct dav_item *item), void *arg,
                           char token_r[DAV_USER_TOKEN_SIZE])
 {
+    char now[DAV_USER_TOKEN_SIZE];
     size_t slash = slice_find(token, '/');
     struct sync s = {each, arg, number_of(slice_from(token, slash + 1)), false};
     struct slice log = token.p && token.n ? token_find(r, slice_first(token, slash)) : log_last(log_of(r));
+    /* Without a quorum, there may be no log yet. */
+    const bool is_known =
+        log.n || !token.n || slice_eq(slice_first(token, slash), slice_str(dav_directory_token(r, now)));
     /* After a rename, the last account no longer tells where the listing has stopped. */
-    if (log.n == 0 || (s.taken && log_has(slice_from(log, USER_CHANGE_BYTES), s.taken)))
+    if (!is_known || (s.taken && log_has(slice_from(log, USER_CHANGE_BYTES), s.taken)))
         return ERR_STALE;
     if (token.n == 0 || slash < token.n)
         dav_directory_each(r, name_of(r, s.taken), item_report, &s);

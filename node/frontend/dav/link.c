@@ -39,6 +39,7 @@ bool dav_link_admit(struct dav_request *r)
     struct user_request *q = &r->base;
     if (strcmp(r->method, "GET") != 0)
         return dav_refuse(r, 405, "a link to a calendar allows only GET and HEAD");
+    q->client.is_read_only = services_read_only(q->worker->services) == READ_ONLY_ALL;
     struct backend_sync sync = {.op = frame_op(&q->frame, &q->client)};
     q->worker->backend.ops->sync(&q->worker->backend, &sync);
     if (frame_op_wait(&q->frame, &sync.op) != 0 || !request_view_renew(q))

@@ -1,7 +1,8 @@
 /* The Identity data type (RFC 8621 section 6). On the request's coroutine.
  *
  * Each address that the user may send as has an identity that cannot be deleted. Every method first creates and destroys those as
- * needed, so they have ordinary states and changes. Their ids follow from their addresses, so nodes that do this at once agree. */
+ * needed, so they have ordinary states and changes. Their ids follow from their addresses, so nodes that do this at once agree.
+ * Without a quorum nothing can be stored: during a /get, c->data then maps the id of each missing one to its value. */
 #include "base/json.h"
 #include "node/frontend/jmap/envelope.h"
 #include "node/frontend/jmap/methods.h"
@@ -102,7 +103,10 @@ static void default_create(struct jmap_call *c, json_t *address, json_t *last_ow
         json_object_update_new(o.value,
                                json_pack("{s:O, s:I}", "email", address, OWN_NUMBER, own_number(last_own) + 1));
     }
-    (void)jmap_object_put(c, &o); /* another request may have been faster; a full store must not fail a /get */
+    if (c->is_read_only)
+        json_object_set(c->data, jmap_id_format(JMAP_ID_IDENTITY, o.id, (char[JMAP_ID_SIZE]){}), o.value);
+    else
+        (void)jmap_object_put(c, &o); /* another request may have been faster; a full store must not fail a /get */
     json_decref(o.value);
 }
 
@@ -112,7 +116,7 @@ static bool defaults_update(struct jmap_call *c)
     (void)jmap_compute(c, survey_run, &s);
     for (size_t i = 0; i < json_array_size(s.missing) && !jmap_failed(c); i++)
         default_create(c, json_array_get(s.missing, i), s.last_own);
-    for (struct reader r = {.in = buf_slice(&s.stale)}; r.in.n > 0 && !jmap_failed(c);)
+    for (struct reader r = {.in = buf_slice(&s.stale)}; r.in.n > 0 && !jmap_failed(c) && !c->is_read_only;)
         (void)jmap_object_destroy(c, EMAIL_TYPE_IDENTITY, read_u64(&r));
     json_decref(s.last_own);
     json_decref(s.missing);
@@ -123,13 +127,15 @@ static bool defaults_update(struct jmap_call *c)
 
 void jmap_identity_get(struct jmap_call *c)
 {
+    c->data = json_object();
     if (defaults_update(c))
         jmap_get(c);
+    json_decref(c->data);
 }
 
 void jmap_identity_changes(struct jmap_call *c)
 {
-    if (defaults_update(c))
+    if (c->is_read_only || defaults_update(c))
         jmap_changes(c);
 }
 
@@ -160,6 +166,8 @@ static void identity_all(struct jmap_call *c, json_t *ids)
                       ? jmap_id_json(JMAP_ID_IDENTITY, default_id(a.address))
                       : NULL;
     store_object_each(jmap_view(c), jmap_user(c), EMAIL_TYPE_IDENTITY, 0, id_append, ids);
+    for (void *at = json_object_iter(c->data); at; at = json_object_iter_next(c->data, at))
+        json_array_append_new(ids, json_string(json_object_iter_key(at)));
     for (size_t i = 1; i < json_array_size(ids); i++)
         if (json_equal(json_array_get(ids, i), own)) {
             json_array_remove(ids, i);
@@ -172,6 +180,8 @@ static json_t *identity_get(struct jmap_call *c, const char *text, const json_t 
 {
     uint64_t id = jmap_id_parse(JMAP_ID_IDENTITY, text);
     json_t *record = jmap_object_get(c, EMAIL_TYPE_IDENTITY, id, NULL);
+    if (!record && c->is_read_only)
+        record = json_copy(json_object_get(c->data, text));
     struct slice address = json_slice(json_object_get(record, "email"));
     if (record && jmap_wants(wanted, "isShared"))
         json_object_set_new(record, "isShared",

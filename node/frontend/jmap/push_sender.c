@@ -388,7 +388,7 @@ static bool work(struct push_sender *s, struct store_view *v, struct slice chang
     }
     if (is_pushing)
         sweep_step(s, v);
-    if (is_on)
+    if (is_on && !now.quorum_is_lost)
         due_send(s, v);
     return is_on;
 }

@@ -51,16 +51,13 @@ static bool trust_load(void *poster)
     return false;
 }
 
-static void response_drop(struct fetch *f, struct slice piece)
+static void response_drop(struct fetch *, struct slice)
 {
-    (void)f;
-    (void)piece;
 }
 
-static void fetched(struct fetch *f, const struct fetch_response *r, const char *why)
+static void fetched(struct fetch *f, const struct fetch_response *r, const char *)
 {
     struct posting *p = container_of(f, struct posting, fetch);
-    (void)why;
     p->status = r ? r->status : 0;
     p->is_done = true;
 }
@@ -110,7 +107,9 @@ void jmap_email_unsubscribe(struct jmap_call *c)
     const char *url = NULL;
     if (!jmap_args_check(c, args, NULL))
         return;
-    if (!setting_equals(jmap_view(c), SETTING_JMAP_UNSUBSCRIBE, "yes"))
+    if (c->is_read_only)
+        jmap_fail(c, "serverUnavailable", READ_ONLY_REFUSAL);
+    else if (!setting_equals(jmap_view(c), SETTING_JMAP_UNSUBSCRIBE, "yes"))
         jmap_fail(c, "forbidden", "the operator has turned one-click unsubscription off (jmap.unsubscribe)");
     else if (!request_may_send(jmap_request_of(c)))
         jmap_fail(c, "forbidden", "this login may not send mail");

@@ -30,7 +30,7 @@ struct totp_request {
     struct task task; /* set run */
     struct task_queue *home;
     enum totp_action action;
-    bool is_local; /* TOTP_VERIFY: as in struct attribute_update */
+    bool is_local; /* TOTP_VERIFY and TOTP_SHOW: as in struct attribute_update */
     uint64_t account;
     struct totp_input input; /* CONFIRM, VERIFY */
     bool by_other;           /* not the user's own request: CONFIRM and REMOVE then end the user's web logins */

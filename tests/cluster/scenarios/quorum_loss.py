@@ -1,7 +1,10 @@
 """Without a quorum, clients are refused at once. With quorum_loss.read, they read, and change nothing."""
 import contextlib
+import glob
+import os
 import time
 
+from support import first_use
 from support.api import Api
 from support.checks import same
 from support.cluster import PASSWORD, check, wait_for
@@ -108,11 +111,13 @@ def second_factor(node, user, app):
 
 def cut_off_node(t):
     cluster = t.cluster(settings=[*SETTINGS, *Remote(t).settings, "limits.write_wait_ms=300000"])
-    ann, bob = cluster.add_users(2)
+    ann, bob, new = cluster.add_users(3)
     network, (node, other, _) = Network(t, cluster), cluster.nodes
     network.start()
     deliver(node, ann, "first")
     deliver(node, bob, "for bob")
+    deliver(node, new, "unread")
+    link = first_use.prepare(node, new)
     dav = Dav(other, ann)
     dav.put(dav.calendar + "a.ics", event("a")).ok()
     app, (_, kept), (_, ended) = enrolled(node, bob), login(node, ann), login(node, ann)
@@ -134,6 +139,7 @@ def cut_off_node(t):
     imap_reads(node, ann, Imap(other, ann).select("INBOX"))
     http_reads(node, ann, Jmap(other, ann).call("Email/get", ids=[])["state"], dav.sync(dav.calendar)[1])
     check(refusal(lambda: deliver(node, ann, "refused")).startswith("451"), "mail is not refused")
+    first_use.check_all(node, new, link)
     local = second_factor(node, bob, app)
     same([ended.http("DELETE", "/api/v1/session").status, ended.http("GET", SESSION).status, subjects(kept)],
          [202, 401, ["first"]], "logout")
@@ -164,6 +170,7 @@ def behind_haproxy(t):
     ann, = cluster.add_users(1)
     balancer, (first, second, survivor) = Balancer(t, cluster, services), cluster.nodes
     deliver(first, ann, "first")
+    ended = login(survivor, ann)[1]
     turn_on(cluster, "webmail")
     first.kill()
     second.kill()
@@ -172,6 +179,9 @@ def behind_haproxy(t):
     same(subjects(login(balancer, ann, "https")[1]), ["first"], "webmail through HAProxy")
     same(Jmap(balancer, ann, listener="https").http("GET", SESSION).status, 503, "JMAP with a password at the level webmail")
     check(not is_greeted(balancer), "IMAP at the level webmail")
+    same(ended.http("DELETE", "/api/v1/session").status, 202, "a logout")
+    logout, = glob.glob(f"{survivor.data}/logout-*")
+    os.rename(logout, f"{survivor.dir}/logout")  # until the next outage, as if no attempt to replicate it succeeded
     state(survivor, "off")
     same(login(survivor, ann)[0], 503, "a login after it was turned off")
     wait_for(lambda: page_status(balancer) == 200, 30, "a browser gets no page")
@@ -181,12 +191,22 @@ def behind_haproxy(t):
     cluster.wait_well()
     first.ctl("settings", "set", "quorum_loss.read_s", "12")
     turn_on(cluster, "all")
+    same(ended.http("GET", SESSION).status, 200, "the login, while its logout is held back")
+    os.rename(f"{survivor.dir}/logout", logout)
     first.kill()
     second.kill()
     wait_serving(survivor)
+    same(ended.http("GET", SESSION).status, 401, "a logout of an earlier outage")
     same(len(until(lambda: Imap(balancer, ann), 30).fetch_all("INBOX")[1]), 1, "IMAP through HAProxy")
     wait_for(lambda: "read_s" in (state(survivor)["why_not"] or ""), 30, "the time is not limited", every=0.3)
     t.say("a survivor serves through HAProxy, for a limited time")
+
+    survivor.kill()
+    for node in cluster.nodes:
+        node.start()
+    wait_for(lambda: not os.path.exists(logout), 60, "a logout is not replicated after a restart")
+    wait_for(first.ready, 60, "the first node does not serve")
+    same(ended.on(first).http("GET", SESSION).status, 401, "the login on another node")
 
 
 def two_survivors(t):
