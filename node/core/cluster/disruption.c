@@ -8,7 +8,8 @@
 
 #define LOCK_SETTING "member.lock"
 
-enum { WAIT_MS = 2000, POLL_US = 100 * 1000 };
+constexpr unsigned WAIT_MS = 2000;
+constexpr unsigned POLL_US = 100 * 1000;
 
 static const struct {
     const char *name;

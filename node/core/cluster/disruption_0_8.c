@@ -5,12 +5,10 @@
 #include "store/binary.h"
 #include "store/safe_defaults.h"
 
-enum {
-    PADDING_MAX = 16,
-    CLAIM_MS = 1500, /* a claim is heard and answered by then */
-    TELL_MS = 500,
-    HEARD_MS = 4000, /* after so long, a silent node has lost its turn */
-};
+constexpr size_t PADDING_MAX = 16;
+constexpr int64_t CLAIM_MS = 1500; /* a claim is heard and answered by then */
+constexpr int64_t TELL_MS = 500;
+constexpr int64_t HEARD_MS = 4000; /* after so long, a silent node has lost its turn */
 
 /* The turn is {id, name, state, started_ms, deadline_ms}, or {ended_ms} if it is free. */
 static const struct {
