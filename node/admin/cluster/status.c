@@ -130,12 +130,12 @@ static void status_got(struct task *t)
     struct admin_call *c = container_of(t, struct admin_call, status.task);
     notices_find(&c->status, c->host->services);
     probe_conditions(c->host->probe, &c->conditions);
+    readiness_notices(c->host->readiness, &c->conditions);
     plain_backups_conditions(c->host->services, &c->conditions);
     json_t *data = status_json(c, true), *notices = notices_json(&c->conditions);
     json_t *others = alerts_notices(c->host->alerts);
     json_array_extend(notices, others);
     json_decref(others);
-    readiness_notices(c->host->readiness, notices);
     ways_notices(c->host->services->ways, notices);
     for (size_t i = 0; i < json_array_size(notices); i++)
         admin_note(data, json_sprintf("Notice: %s", json_get_text(json_array_get(notices, i), "text")));

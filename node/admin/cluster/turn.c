@@ -57,7 +57,7 @@ static bool can_start_again(struct admin_call *c)
     if (!admin_view(c))
         return false;
     readiness_configs(c->host->readiness, &all);
-    if (!why && all.n > 0 && all.nodes[0].file[0] && strcmp(all.nodes[0].file_code, "config-invalid") == 0)
+    if (!why && all.n > 0 && all.nodes[0].file[0] && all.nodes[0].file_code == CONDITION_CONFIG_INVALID)
         why = all.nodes[0].file;
     if (why)
         admin_fail(c, ERR_CONFLICT, "correct that first", "this node might not come back: %s", why);

@@ -47,7 +47,7 @@ static void pending_describe(struct config_file *f, const struct config *fresh)
     }
     if (n > KEYS_NAMED)
         buf_printf(&keys, " and %u more", n - KEYS_NAMED);
-    f->code = "restart-pending";
+    f->code = CONDITION_RESTART_PENDING;
     f->text[0] = 0;
     if (n > 0)
         (void)snprintf(f->text, sizeof f->text, "changes in maild.conf are not in effect: %.*s. Run systemctl %s maild",
@@ -65,7 +65,7 @@ static void notice_update(struct config_file *f, const struct config *fresh)
         pending_describe(f, fresh);
         return;
     }
-    f->code = "config-invalid";
+    f->code = CONDITION_CONFIG_INVALID;
     (void)snprintf(f->text, sizeof f->text, "%s there, and then systemctl reload maild",
                    fresh ? "the last reload failed, so an earlier certificate or configuration is still in use. "
                            "Correct the file that "
@@ -79,7 +79,7 @@ static void sockets_check(struct config_file *f, struct config *fresh)
     const char *why = fresh && f->changes_listen ? config_sockets_check(fresh, f->started) : NULL;
     f->lacks_socket = why != NULL;
     if (why) {
-        f->code = "config-invalid";
+        f->code = CONDITION_CONFIG_INVALID;
         (void)snprintf(f->text, sizeof f->text, "with the changes in maild.conf, a restart would fail: %s", why);
     }
 }
@@ -125,7 +125,7 @@ void config_file_reloaded(struct config_file *f, const struct config *fresh, boo
 
 void config_file_init(struct config_file *f, const struct config *c)
 {
-    *f = (struct config_file){.started = c, .running = config_describe(c), .code = ""};
+    *f = (struct config_file){.started = c, .running = config_describe(c)};
 }
 
 void config_file_close(struct config_file *f)

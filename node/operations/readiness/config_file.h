@@ -3,14 +3,15 @@
 #define NODE_READINESS_CONFIG_FILE_H
 
 #include "node/core/config/keys.h"
+#include "replication/condition.h"
 
 #include <sys/stat.h>
 
 struct config_file {
     const struct config *started;
-    json_t *running;  /* config_describe */
-    const char *code; /* of the notice */
-    char text[400];   /* "": the file is in effect */
+    json_t *running;          /* config_describe */
+    enum condition_code code; /* of the notice */
+    char text[400];           /* "": the file is in effect */
     bool has_reload_failed;
     bool changes_listen;
     bool lacks_socket; /* that can end without a change of the file */

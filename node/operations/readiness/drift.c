@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "node/core/cluster/problems.h"
 #include "node/transport/domain/topology.h"
+#include "replication/condition.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -140,27 +141,6 @@ static unsigned variation_judge(const struct node_configs *all, const char *id, 
     return other < c->n && agrees_with_most(c, other) ? other : c->n;
 }
 
-static void notice_add(json_t *notices, const char *code, const char *node, json_t *text)
-{
-    json_array_append_new(notices, json_pack("{s:s, s:[s], s:o}", "code", code, "nodes", node, "text", text));
-}
-
-void drift_change_notices(const struct node_configs *all, json_t *notices)
-{
-    for (unsigned i = 0; i < all->n; i++) {
-        const char *name = all->nodes[i].config->name;
-        struct buf keys = {0};
-        keys_describe(all, all->nodes[i].values, i, difference_judge, &keys);
-        if (buf_len(&keys) > 0)
-            notice_add(notices, "config-varies", name,
-                       json_sprintf("maild.conf of %s differs in keys that must be equal on all nodes: %.*s. This is a "
-                                    "problem once it has lasted %d minutes",
-                                    name, (int)buf_len(&keys), (const char *)buf_slice(&keys).p,
-                                    DRIFT_CHANGE_MS / 60000));
-        buf_close(&keys);
-    }
-}
-
 unsigned milters_count(const struct config *c)
 {
     unsigned n = 0;
@@ -171,32 +151,30 @@ unsigned milters_count(const struct config *c)
 }
 
 /* Each node has its own addresses, so only their number is comparable. It takes no majority to show that a filter is missing. */
-static void milters_compare(const struct node_configs *all, const struct config *c, json_t *notices)
+static void milters_compare(const struct node_configs *all, const struct config *c, struct conditions *out)
 {
     const struct config *fullest = c;
     for (unsigned i = 0; c->clients && i < all->n; i++)
         if (milters_count(all->nodes[i].config) > milters_count(fullest))
             fullest = all->nodes[i].config;
     if (fullest != c)
-        notice_add(notices, "config-varies", c->name,
-                   json_sprintf("mail that %s receives skips a filter: its [filter] milter lists %u, and that of %s "
-                                "lists %u. Compare maild.conf on the two nodes",
-                                c->name, milters_count(c), fullest->name, milters_count(fullest)));
+        condition_add_for(out, CONDITION_CONFIG_VARIES, c->name,
+                          "mail that it receives skips a filter: its [filter] milter lists %u, and that of %s lists "
+                          "%u. Compare maild.conf on the two nodes",
+                          milters_count(c), fullest->name, milters_count(fullest));
 }
 
-static void certificates_compare(const struct node_configs *all, const struct node_config *node, json_t *notices)
+static void certificates_compare(const struct node_configs *all, const struct node_config *node, struct conditions *out)
 {
     uint32_t lacking = 0;
     for (unsigned i = 0; i < all->n; i++)
         lacking |= all->nodes[i].results.passed & node->results.failed[DUTY_READ] & TESTS_OF_NAMES;
     if (lacking)
-        notice_add(notices, "config-varies", node->config->name,
-                   json_sprintf("%s has no valid TLS certificate for %s, but another node has. Clients get an error if "
-                                "that name leads to %s",
-                                node->config->name,
-                                lacking & 1U << TEST_CERTIFICATE_NAME ? "the name in clients.server"
-                                                                      : "a name of the [tls NAME] sections",
-                                node->config->name));
+        condition_add_for(out, CONDITION_CONFIG_VARIES, node->config->name,
+                          "it has no valid TLS certificate for %s, but another node has. Clients get an error if that "
+                          "name leads to it",
+                          lacking & 1U << TEST_CERTIFICATE_NAME ? "the name in clients.server"
+                                                                : "a name of the [tls NAME] sections");
 }
 
 /* The bits of test_results.balancers that most nodes have. */
@@ -214,7 +192,25 @@ static uint64_t common_balancers(const struct node_configs *all)
     return common;
 }
 
-void drift_notices(const struct node_configs *all, json_t *notices)
+static void keys_compare(const struct node_configs *all, json_t *ids, unsigned node, struct conditions *out)
+{
+    const char *name = all->nodes[node].config->name;
+    struct buf keys = {0};
+    keys_describe(all, ids, node, variation_judge, &keys);
+    if (buf_len(&keys) > 0)
+        condition_add_for(out, CONDITION_CONFIG_VARIES, name, "its maild.conf differs from that of most nodes: %.*s",
+                          (int)buf_len(&keys), (const char *)buf_slice(&keys).p);
+    buf_clear(&keys);
+    keys_describe(all, all->nodes[node].values, node, difference_judge, &keys);
+    if (buf_len(&keys) > 0)
+        condition_add_for(out, CONDITION_CONFIG_VARIES, name,
+                          "its maild.conf differs in keys that must be equal on all nodes: %.*s. This is a problem "
+                          "once it has lasted %d minutes",
+                          (int)buf_len(&keys), (const char *)buf_slice(&keys).p, DRIFT_CHANGE_MS / 60000);
+    buf_close(&keys);
+}
+
+void drift_notices(const struct node_configs *all, struct conditions *out)
 {
     const uint64_t balancers = common_balancers(all);
     json_t *ids = json_object();
@@ -222,29 +218,15 @@ void drift_notices(const struct node_configs *all, json_t *notices)
         json_object_update_missing(ids, all->nodes[i].values);
     for (unsigned i = 0; i < all->n; i++) {
         const struct node_config *node = &all->nodes[i];
-        struct buf keys = {0};
-        keys_describe(all, ids, i, variation_judge, &keys);
-        if (buf_len(&keys) > 0)
-            notice_add(notices, "config-varies", node->config->name,
-                       json_sprintf("maild.conf of %s differs from that of most nodes: %.*s", node->config->name,
-                                    (int)buf_len(&keys), (const char *)buf_slice(&keys).p));
-        milters_compare(all, node->config, notices);
-        certificates_compare(all, node, notices);
-        if (node->file[0])
-            notice_add(notices, node->file_code, node->config->name,
-                       json_sprintf("%s: %s", node->config->name, node->file));
-        const char *code;
-        json_t *text;
-        json_object_foreach(node->notices, code, text) if (json_is_string(text)) notice_add(
-            notices, code, node->config->name, json_sprintf("%s: %s", node->config->name, json_string_value(text)));
+        keys_compare(all, ids, i, out);
+        milters_compare(all, node->config, out);
+        certificates_compare(all, node, out);
+        condition_add_for(out, node->file_code, node->config->name, "%s", node->file);
         if (balancers && (node->results.serves & DUTIES_CLIENTS) && !(node->results.balancers & balancers))
-            notice_add(
-                notices, "not-behind-balancer", node->config->name,
-                json_sprintf("the load balancer does not check the health of %s, so it probably sends it no "
-                             "clients. Compare its configuration with that from mailctl balancer config haproxy, and "
-                             "check the firewall and [http] listen on that node",
-                             node->config->name));
-        buf_close(&keys);
+            condition_add_for(out, CONDITION_NOT_BEHIND_BALANCER, node->config->name,
+                              "the load balancer does not check its health, so it probably sends it no clients. "
+                              "Compare its configuration with that from mailctl balancer config haproxy, and check the "
+                              "firewall and [http] listen on that node");
     }
     json_decref(ids);
 }

@@ -6,6 +6,7 @@
 #include "node/core/config/keys.h"
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/readiness/tests.h"
+#include "replication/condition.h"
 #include "replication/replication.h"
 
 /* How long a change of maild.conf may take to reach all nodes. */
@@ -15,8 +16,7 @@ struct node_config {
     const struct config *config;
     json_t *values;   /* config_describe */
     const char *file; /* what the node says about a maild.conf that is not in effect, or "" */
-    const char *file_code;
-    json_t *notices;             /* {code: text} about its filters and outbound mail */
+    enum condition_code file_code;
     json_t *sni_names;           /* sni_test.h */
     struct test_results results; /* all zero unless they are recent */
 };
@@ -35,11 +35,9 @@ struct node_configs {
 void drift_describe(const struct node_configs *all, struct buf *out);
 /* Whether a difference has outlasted a change. *since_ms starts as 0, and belongs to this function. */
 bool drift_has_lasted(bool differs, int64_t now_ms, int64_t *since_ms);
-/* Appends a notice for each node that differs in these keys. */
-void drift_change_notices(const struct node_configs *all, json_t *notices);
-/* Appends a notice for each node that differs from most in other keys, has fewer milters or certificates than another, whose
+/* Appends a notice for each node that differs in these keys, or from most in others, has fewer milters or certificates than another, whose
  * file is not in effect, or that the load balancer of most does not check. */
-void drift_notices(const struct node_configs *all, json_t *notices);
+void drift_notices(const struct node_configs *all, struct conditions *out);
 /* A new description of this node, with each AGREE_LIMIT raised to the highest value that most nodes reach. */
 json_t *drift_limits(const struct node_configs *all);
 /* For a limit at which this node has refused clients: it is a fault if most nodes allow ten times as much. */

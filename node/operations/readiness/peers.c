@@ -1,5 +1,5 @@
 /* Two parts of a member's report:
- *   PART_CONFIG   JSON: {"values": config_describe, "file": text, "file_code": text, "sni_names": [text], "notices": {code: text}}
+ *   PART_CONFIG   JSON: {"values": config_describe, "file": text, "file_code": text, "sni_names": [text]}
  *   PART_TESTS    the members of struct test_results, each as a u64
  * Anything after the known fields is ignored. */
 #include "node/operations/readiness/peers.h"
@@ -55,8 +55,8 @@ static void config_read(struct readiness_peers *p, struct peer *peer)
 
 void readiness_peers_config_set(struct readiness_peers *p, const struct node_config *own)
 {
-    json_t *message = json_pack("{s:O, s:s, s:s, s:O, s:O*}", "values", own->values, "file", own->file, "file_code",
-                                own->file_code, "sni_names", own->sni_names, "notices", own->notices);
+    json_t *message = json_pack("{s:O, s:s, s:s, s:O}", "values", own->values, "file", own->file, "file_code",
+                                condition_kinds[own->file_code].code, "sni_names", own->sni_names);
     struct buf text = {0};
     json_append(&text, message, JSON_COMPACT);
     json_decref(message);
@@ -110,13 +110,13 @@ void readiness_peers_refresh(struct readiness_peers *p)
 
 static void config_add(const struct peer *peer, struct node_configs *all)
 {
-    all->nodes[all->n++] = (struct node_config){.config = peer->config,
-                                                .values = json_object_get(peer->message, "values"),
-                                                .file = json_get_text(peer->message, "file"),
-                                                .file_code = json_get_text(peer->message, "file_code"),
-                                                .notices = json_object_get(peer->message, "notices"),
-                                                .sni_names = json_object_get(peer->message, "sni_names"),
-                                                .results = peer->results};
+    all->nodes[all->n++] =
+        (struct node_config){.config = peer->config,
+                             .values = json_object_get(peer->message, "values"),
+                             .file = json_get_text(peer->message, "file"),
+                             .file_code = condition_code_find(json_get_slice(peer->message, "file_code")),
+                             .sni_names = json_object_get(peer->message, "sni_names"),
+                             .results = peer->results};
 }
 
 uint64_t readiness_peers_configs(const struct readiness_peers *p, struct node_configs *all_r)

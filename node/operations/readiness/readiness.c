@@ -16,7 +16,6 @@
 #include "node/core/settings/settings.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/transport/inbound/checks/private_clients.h"
-#include "node/transport/outbound/queue/queue.h"
 #include "replication/condition.h"
 #include "replication/health.h"
 
@@ -26,7 +25,7 @@ enum {
     REQUEST_MS = 5000, /* between tests on request */
     COMPARE_MS = 1000, /* the longest that a start waits for the other nodes' reports */
     SNI_MS = 10000,
-    FILTER_NOTICES_MS = 2000,
+    NOTICES_MS = 2000,
     SHARED_ADDRESS_MS = 20000, /* longer than a load balancer needs to start, and an address to move */
     RETURN_MS = 2000,          /* a fault must have been gone for so long */
     /* Messages that choke a filter make it count as silent until the next ping, a second later. */
@@ -49,8 +48,8 @@ struct readiness {
     struct self_test *self_test;
     struct dependencies dependencies;
     struct config_file file;
-    json_t *filter_notices;
-    int64_t filter_notices_due_ms;
+    struct conditions notices; /* of the last poll */
+    int64_t notices_due_ms;
 
     uint64_t compared;      /* the generation of configurations that these two are from */
     struct buf differences; /* drift_describe */
@@ -77,29 +76,23 @@ static void config_publish(struct readiness *r)
     const struct node_config own = {.values = r->file.running,
                                     .file = r->file.text,
                                     .file_code = r->file.code,
-                                    .notices = r->filter_notices,
                                     .sni_names = sni_names(r->host.tls)};
     readiness_peers_config_set(r->peers, &own);
     json_decref(own.sni_names);
     r->sni_ms = 0;
 }
 
-static void filter_notices_poll(struct readiness *r)
+static void notices_add(struct readiness *r, struct conditions *out)
 {
-    if (clock_steady_ms() < r->filter_notices_due_ms)
-        return;
-    json_t *before = r->filter_notices;
-    r->filter_notices_due_ms = clock_steady_ms() + FILTER_NOTICES_MS;
-    r->filter_notices = checks_filter_tests_update(r->host.services->checks);
-    private_clients_report(r->host.services, r->filter_notices);
-    if (r->host.services->queue)
-        queue_notices(r->host.services->queue, r->filter_notices);
-    const char *gap = r->host.config->attachment_text ? sandbox_gap(r->host.config->data) : NULL;
-    if (gap)
-        json_object_set_new(r->filter_notices, "converter-sandbox", json_string(gap));
-    if ((before || json_object_size(r->filter_notices)) && !json_equal(before, r->filter_notices))
-        config_publish(r);
-    json_decref(before);
+    if (clock_steady_ms() >= r->notices_due_ms) {
+        const char *gap = r->host.config->attachment_text ? sandbox_gap(r->host.config->data) : NULL;
+        r->notices_due_ms = clock_steady_ms() + NOTICES_MS;
+        conditions_close(&r->notices);
+        checks_filter_tests_update(r->host.services->checks, &r->notices);
+        private_clients_report(r->host.services, &r->notices);
+        condition_add(&r->notices, CONDITION_CONVERTER_SANDBOX, "%s", gap ? gap : "");
+    }
+    conditions_append(out, &r->notices, "");
 }
 
 static void configs_compare(struct readiness *r, const struct node_configs *all)
@@ -126,12 +119,11 @@ const char *readiness_reloaded(struct readiness *r, const struct config *fresh, 
     return r->file.text;
 }
 
-void readiness_notices(const struct readiness *r, json_t *notices)
+void readiness_notices(const struct readiness *r, struct conditions *out)
 {
     struct node_configs all;
     readiness_peers_configs(r->peers, &all);
-    drift_notices(&all, notices);
-    drift_change_notices(&all, notices);
+    drift_notices(&all, out);
 }
 
 void readiness_configs(const struct readiness *r, struct node_configs *all_r)
@@ -420,7 +412,7 @@ void readiness_tick(struct readiness *r, unsigned serves, const struct condition
     r->has = *has;
     if (config_file_poll(&r->file))
         config_publish(r);
-    filter_notices_poll(r);
+    notices_add(r, problems);
     readiness_peers_refresh(r->peers);
     uint64_t generation = readiness_peers_configs(r->peers, &all);
     if (all.n == 0)
@@ -491,7 +483,7 @@ void readiness_free(struct readiness **r)
     config_file_close(&(*r)->file);
     buf_close(&(*r)->differences);
     json_decref((*r)->limits);
-    json_decref((*r)->filter_notices);
+    conditions_close(&(*r)->notices);
     mem_free(*r);
     *r = NULL;
 }

@@ -12,8 +12,6 @@
 #include "node/operations/readiness/tests.h"
 #include "node/core/runtime/services.h"
 
-#include <jansson.h>
-
 struct node_configs;
 struct readiness;
 
@@ -42,7 +40,7 @@ bool readiness_has_compared(struct readiness *r, unsigned voters_reachable);
 /* Why the node has left this duty, or NULL. The pointer stays valid, but the text changes with the next tick. */
 const char *readiness_why_not(const struct readiness *r, enum duty d);
 /* Appends the notices about the configuration of all members. */
-void readiness_notices(const struct readiness *r, json_t *notices);
+void readiness_notices(const struct readiness *r, struct conditions *out);
 /* The configurations and results of this node and of the members that it has heard from. Valid until the loop turns. */
 void readiness_configs(const struct readiness *r, struct node_configs *all_r);
 /* After SIGHUP, as config_file_reloaded. Returns what is not in effect, or "". */

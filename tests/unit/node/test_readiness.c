@@ -247,10 +247,10 @@ static void differences_follow_the_declarations(void **state)
         {{MILTERS("unix:/a"), MILTERS("unix:/b"), MILTERS("unix:/c")}, "", "", "", "50"},
         {{MILTERS("unix:/a unix:/b"), MILTERS("unix:/a unix:/b"), MILTERS("unix:/a")},
          "",
-         "n3 receives skips a filter",
+         "n3: mail that it receives skips a filter",
          "",
          "50"},
-        {{"[node]\nclients = no\n", "", MILTERS("unix:/a")}, "", "n2 receives skips a filter", "", "50"},
+        {{"[node]\nclients = no\n", "", MILTERS("unix:/a")}, "", "n2: mail that it receives skips a filter", "", "50"},
         {{SMTP, SMTP, ""}, "", "n3 differs from that of most nodes: [listener smtp] protocol is not set", "", "50"},
         {{SMTP OTHER_PROXY, SMTP PROXY, SMTP PROXY}, "", "proxy_trusted is not as on n3", "", "50"},
     };
@@ -259,21 +259,23 @@ static void differences_follow_the_declarations(void **state)
         struct fixture f;
         struct buf problem = {0};
         struct fault capacity = {0};
-        json_t *notices = json_array();
+        struct conditions notices = {};
         fixture_open(&f, rows[i].texts);
         drift_describe(&f.all, &problem);
         buf_append_byte(&problem, 0);
         assert_says((const char *)buf_slice(&problem).p, rows[i].problem);
-        drift_notices(&f.all, notices);
-        const char *notice = json_string_value(json_object_get(json_array_get(notices, 0), "text"));
-        assert_says(notice ? notice : "", rows[i].notice);
+        drift_notices(&f.all, &notices);
+        char notice[600] = "";
+        if (notices.n > 0 && !strstr(notices.list[0].detail, "must be equal"))
+            (void)snprintf(notice, sizeof notice, "%s: %s", notices.list[0].subject, notices.list[0].detail);
+        assert_says(notice, rows[i].notice);
         drift_capacity_test(&f.all, "[limits] connections", &capacity);
         assert_says(capacity.text, rows[i].capacity);
         json_t *limits = drift_limits(&f.all);
         assert_string_equal(json_string_value(json_object_get(limits, "[limits] message_size_mb")),
                             rows[i].message_size_mb);
         json_decref(limits);
-        json_decref(notices);
+        conditions_close(&notices);
         buf_close(&problem);
         fixture_close(&f);
     }
@@ -284,24 +286,23 @@ static void a_change_under_way_is_a_notice(void **state)
     struct fixture f;
     struct fault fault = {0};
     struct proxy_watch *watch = proxy_watch_new();
-    json_t *notices = json_array();
+    struct conditions notices = {};
     int64_t since_ms = 0;
     (void)state;
     fixture_open(&f, (const char *const[]){WEB PROXY "self_service = no\n", WEB PROXY, WEB PROXY});
     f.all.awaits_change = true;
     listener_match_test(&f.all, watch, &fault);
     assert_int_equal(fault.duties, 0);
-    drift_change_notices(&f.all, notices);
-    assert_int_equal(json_array_size(notices), 1);
-    assert_says(json_string_value(json_object_get(json_array_get(notices, 0), "text")),
-                "self_service is no (yes on n3)");
+    drift_notices(&f.all, &notices);
+    assert_int_equal(notices.n, 1);
+    assert_says(notices.list[0].detail, "self_service is no (yes on n3)");
 
     assert_false(drift_has_lasted(true, 5, &since_ms));
     assert_false(drift_has_lasted(true, 4 + DRIFT_CHANGE_MS, &since_ms));
     assert_true(drift_has_lasted(true, 5 + DRIFT_CHANGE_MS, &since_ms));
     assert_false(drift_has_lasted(false, 6 + DRIFT_CHANGE_MS, &since_ms));
     assert_false(drift_has_lasted(true, 7 + DRIFT_CHANGE_MS, &since_ms)); /* the next change */
-    json_decref(notices);
+    conditions_close(&notices);
     proxy_watch_free(&watch);
     fixture_close(&f);
 }
@@ -309,19 +310,19 @@ static void a_change_under_way_is_a_notice(void **state)
 static void a_missing_name_is_a_notice(void **state)
 {
     struct fixture f;
-    json_t *notices = json_array();
+    struct conditions notices = {};
     (void)state;
     fixture_open(&f, (const char *const[]){IMAPS, IMAPS, IMAPS});
     for (unsigned i = 0; i < NODES; i++)
         f.all.nodes[i].results = results(BIT(CERTIFICATE_NAME), 0, 0);
-    drift_notices(&f.all, notices);
-    assert_int_equal(json_array_size(notices), 0);
+    drift_notices(&f.all, &notices);
+    assert_int_equal(notices.n, 0);
     f.all.nodes[0].results = f.all.nodes[1].results = results(0, BIT(CERTIFICATE_NAME), 0);
-    drift_notices(&f.all, notices);
-    assert_int_equal(json_array_size(notices), 1);
-    assert_says(json_string_value(json_object_get(json_array_get(notices, 0), "text")),
-                "n3 has no valid TLS certificate for the name in clients.server");
-    json_decref(notices);
+    drift_notices(&f.all, &notices);
+    assert_int_equal(notices.n, 1);
+    assert_says(notices.list[0].detail, "no valid TLS certificate for the name in clients.server");
+    assert_string_equal(notices.list[0].subject, "n3");
+    conditions_close(&notices);
     fixture_close(&f);
 }
 
@@ -359,14 +360,14 @@ static void a_node_that_the_balancer_leaves_out_is_named(void **state)
     (void)state;
     fixture_open(&f, (const char *const[]){"", "", ""});
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        json_t *notices = json_array();
+        struct conditions notices = {};
         for (unsigned k = 0; k < NODES; k++)
             f.all.nodes[k].results = results(0, 0, rows[i].balancers[k]);
-        drift_notices(&f.all, notices);
-        assert_int_equal(json_array_size(notices), rows[i].notices);
+        drift_notices(&f.all, &notices);
+        assert_int_equal(notices.n, rows[i].notices);
         if (rows[i].notices)
-            assert_says(json_string_value(json_object_get(json_array_get(notices, 0), "text")), "the health of n1");
-        json_decref(notices);
+            assert_string_equal(notices.list[0].subject, "n1");
+        conditions_close(&notices);
     }
     fixture_close(&f);
 }

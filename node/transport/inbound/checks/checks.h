@@ -97,8 +97,8 @@ void checks_filters_probe(struct checks *c, enum filter_kind kind);
 int64_t checks_filters_answered_ms(struct checks *c, enum filter_kind kind, bool *is_silent_r);
 /* Does filter.spam_milters name the milter, which is written with or without "inet:"? Any thread. */
 bool checks_is_spam_milter(struct store_view *v, struct slice milter);
-/* Applies filter.test; call it every few seconds. Returns a new object {code: text} with this node's notices. Any thread. */
-struct json_t *checks_filter_tests_update(struct checks *c);
+/* Applies filter.test; call it every few seconds. Adds this node's notices. Any thread. */
+void checks_filter_tests_update(struct checks *c, struct conditions *out);
 /* Does the spam filter let its test pattern pass? A virus scanner that does so counts as silent. Any thread. */
 bool checks_filter_misses_pattern(struct checks *c);
 /* Is all inbound mail deferred, because a filter is not responding? Any thread; c may be NULL. */

@@ -3,9 +3,9 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "replication/condition.h"
 
 #include <fcntl.h>
-#include <jansson.h>
 
 /* What merlion-setup installs. It leaves an existing configuration of rspamd alone, and does not write this file then. */
 #define INSTALLED_RSPAMD "127.0.0.1:11333"
@@ -62,18 +62,17 @@ static uint64_t signatures_built_s(const char *path)
     return slice_u64(slice_trim(rest), INT32_MAX * 4ULL, &seconds) == 0 ? seconds : 0;
 }
 
-static void signatures_report(json_t *notices)
+static void signatures_report(struct conditions *out)
 {
     uint64_t cvd = signatures_built_s("/var/lib/clamav/daily.cvd"),
              cld = signatures_built_s("/var/lib/clamav/daily.cld");
     long long days = (clock_wall_ms() / 1000 - (int64_t)(cvd > cld ? cvd : cld)) / DAY_S;
-    if (days >= SIGNATURES_DAYS_MAX)
-        json_object_set_new(notices, "virus-signatures-old",
-                            cvd || cld ? json_sprintf("its virus signatures are %lld days old. See journalctl -u "
-                                                      "clamav-freshclam there",
-                                                      days)
-                                       : json_string("ClamAV lacks its official daily signatures. See journalctl -u "
-                                                     "clamav-freshclam there"));
+    if (!cvd && !cld)
+        condition_add(out, CONDITION_VIRUS_SIGNATURES_OLD,
+                      "ClamAV lacks its official daily signatures. See journalctl -u clamav-freshclam there");
+    else if (days >= SIGNATURES_DAYS_MAX)
+        condition_add(out, CONDITION_VIRUS_SIGNATURES_OLD,
+                      "its virus signatures are %lld days old. See journalctl -u clamav-freshclam there", days);
 }
 
 /* Nodes may have their own addresses, so one match is enough. */
@@ -85,37 +84,33 @@ static bool misses_all_milters(struct checks *c, struct slice chosen)
     return slice_find(chosen, ':') < chosen.n;
 }
 
-json_t *checks_filter_tests_update(struct checks *c)
+void checks_filter_tests_update(struct checks *c, struct conditions *out)
 {
-    json_t *notices = json_object();
     struct store_view *v;
     if ((!c->filter && c->milter_n == 0) || store_view_open(c->services->store, &v))
-        return notices;
+        return;
     const struct slice chosen = setting_value(v, SETTING_FILTER_TEST);
     const bool tests_installed = has_word(chosen, "installed");
     for (unsigned i = 0; i < c->milter_n; i++) {
         struct breaker *b = milter_breaker(c->milters[i]);
         b->gets_pattern = has_word(chosen, b->address) || (tests_installed && is_at(b, INSTALLED_SCANNER));
         if (b->gets_pattern && is_at(b, INSTALLED_SCANNER))
-            signatures_report(notices);
+            signatures_report(out);
         if ((b->gets_pattern || is_at(b, INSTALLED_SCANNER)) && checks_is_spam_milter(v, slice_str(b->address)))
-            json_object_set_new(notices, "virus-scanner-optional",
-                                json_string("filter.spam_milters names its virus scanner, so mail passes unscanned "
-                                            "while that is down. Remove it from the setting once it works"));
+            condition_add(out, CONDITION_VIRUS_SCANNER_OPTIONAL,
+                          "filter.spam_milters names its virus scanner, so mail passes unscanned "
+                          "while that is down. Remove it from the setting once it works");
     }
     if (c->filter)
         filter_breaker(c->filter)->gets_pattern =
             has_word(chosen, "rspamd") || (tests_installed && is_installed_rspamd(c->filter));
     if (misses_all_milters(c, chosen) || (has_word(chosen, "rspamd") && !c->filter))
-        json_object_set_new(
-            notices, "config-varies",
-            json_string("filter.test names a filter that its maild.conf lacks, so that test does not run"));
+        condition_add(out, CONDITION_CONFIG_VARIES,
+                      "filter.test names a filter that its maild.conf lacks, so that test does not run");
     store_view_close(&v);
     if (checks_filter_misses_pattern(c))
-        json_object_set_new(
-            notices, "spam-test-missed",
-            json_string("its spam filter lets the test pattern GTUBE pass, so it may not be filtering"));
-    return notices;
+        condition_add(out, CONDITION_SPAM_TEST_MISSED,
+                      "its spam filter lets the test pattern GTUBE pass, so it may not be filtering");
 }
 
 bool checks_filter_misses_pattern(struct checks *c)

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/inside.h"
 #include "node/transport/inbound/checks/internal.h"
+#include "replication/condition.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -35,7 +36,7 @@ void private_client_note(const char *address)
     pthread_mutex_unlock(&lock);
 }
 
-void private_clients_report(struct services *s, json_t *notices)
+void private_clients_report(struct services *s, struct conditions *out)
 {
     struct buf list = {};
     pthread_mutex_lock(&lock);
@@ -44,13 +45,12 @@ void private_clients_report(struct services *s, json_t *notices)
             buf_printf(&list, "%s%s", buf_len(&list) ? ", " : "", r->address);
     pthread_mutex_unlock(&lock);
     if (buf_len(&list))
-        json_object_set_new(
-            notices, "mail-from-private-address",
-            json_sprintf("it gets mail from a private address (%.*s), for which SPF fails, so genuine mail may go to "
-                         "Junk. Name a gateway that checks mail itself: mailctl settings add check.trusted ADDRESS. "
-                         "Add a printer or an application to relay.networks. "
-                         "For a load balancer, turn on the PROXY protocol instead: proxy_protocol in maild.conf",
-                         (int)buf_len(&list), (const char *)buf_slice(&list).p));
+        condition_add(out, CONDITION_MAIL_FROM_PRIVATE_ADDRESS,
+                      "it gets mail from a private address (%.*s), for which SPF fails, so genuine mail may go to "
+                      "Junk. Name a gateway that checks mail itself: mailctl settings add check.trusted ADDRESS. "
+                      "Add a printer or an application to relay.networks. "
+                      "For a load balancer, turn on the PROXY protocol instead: proxy_protocol in maild.conf",
+                      (int)buf_len(&list), (const char *)buf_slice(&list).p);
     buf_close(&list);
 }
 

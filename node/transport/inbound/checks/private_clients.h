@@ -6,14 +6,12 @@
 #include "base/buf.h"
 #include "node/core/runtime/services.h"
 
-#include <jansson.h>
-
 /* RFC 1918, ULA and the other addresses that the Internet does not route. Loopback addresses count as public. */
 bool client_is_private(const char *address);
 /* Remembers for a day, in memory, that mail from this private address was checked. */
 void private_client_note(const char *address);
-/* Adds the notice about those addresses to the node's {code: text}. */
-void private_clients_report(struct services *s, json_t *notices);
+/* Adds the notice about those addresses. */
+void private_clients_report(struct services *s, struct conditions *out);
 
 /* For `upgrade finalize`: appends check.trusted with today's default in place of the word `private`, which was the default before
  * format 8, and which `settings add` has copied into stored values. False: the value lacks that word. */

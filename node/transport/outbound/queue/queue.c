@@ -239,11 +239,6 @@ void queue_problems(const struct queue *q, struct conditions *out)
                       "outbound mail is delayed by a rate limit: see queue.warmup, and rate= in queue.routes");
 }
 
-void queue_notices(const struct queue *q, json_t *notices)
-{
-    outages_notices(q->dispatch.deliveries.outages, notices);
-}
-
 int64_t queue_last_delivery_ms(const struct queue *q)
 {
     return outages_last_delivery_ms(q->dispatch.deliveries.outages);

@@ -103,8 +103,6 @@ int64_t queue_lifetime_ms(struct queue *q);
 
 /* Adds what is wrong, for mailctl status. Any thread. */
 void queue_problems(const struct queue *q, struct conditions *out);
-/* Adds its notices for mailctl status to the object {code: text}. */
-void queue_notices(const struct queue *q, json_t *notices);
 /* When another server last accepted mail from this node, on the steady clock; 0: never. Any thread. */
 int64_t queue_last_delivery_ms(const struct queue *q);
 /* Hosts that did not answer are tried again at once, broken TLS is offered again, DNS and old servers are asked afresh. Any thread. */
