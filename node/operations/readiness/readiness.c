@@ -383,8 +383,7 @@ static void problems_add(struct readiness *r, struct conditions *out)
                       "it defers mail for lack of a virus scanner, and no other node takes over");
     if (drift_has_lasted(buf_len(&r->differences) > 0, clock_steady_ms(), &r->differs_ms))
         condition_add(out, CONDITION_CONFIG_DIFFERS,
-                      "its maild.conf differs in keys that must be equal on all nodes: %.*s. Give all nodes "
-                      "the same values, and restart those that change",
+                      "its maild.conf differs in keys that must be equal on all nodes: %.*s",
                       (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
 }
 

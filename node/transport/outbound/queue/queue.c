@@ -235,8 +235,7 @@ void queue_problems(const struct queue *q, struct conditions *out)
 {
     outages_problems(q->dispatch.deliveries.outages, out);
     if (caps_hold_long(&q->ground))
-        condition_add(out, CONDITION_OUTBOUND_RATE_LIMITED,
-                      "outbound mail is delayed by a rate limit: see queue.warmup, and rate= in queue.routes");
+        condition_add(out, CONDITION_OUTBOUND_RATE_LIMITED, "outbound mail is delayed by a rate limit");
 }
 
 int64_t queue_last_delivery_ms(const struct queue *q)
