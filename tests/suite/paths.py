@@ -118,7 +118,7 @@ STEPS_OF = {
     "node/frontend/request/": "jmap-* dav-basics domain-move-clients limits-* webmail-access",
     "node/frontend/jmap/": "jmap-* domain-move-clients limits-* search-equal webmail-access",
     "node/core/config/": "one-bad-node still-healthy",
-    "node/operations/balancers/": "+package ways-in drill-address trusted-networks",
+    "node/operations/balancers/": "+package ways-in no-route drill-address trusted-networks",
     "node/operations/drill/": "failover-drill drill-address",
     "node/operations/readiness/": "one-bad-node still-healthy",
     "node/operations/readiness/read_only": "quorum-loss*",

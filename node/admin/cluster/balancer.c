@@ -4,8 +4,9 @@
 #include "base/json.h"
 #include "io/resolver.h"
 #include "node/core/settings/settings.h"
+#include "node/operations/balancers/decisions.h"
 #include "node/operations/balancers/view.h"
-#include "node/operations/balancers/ways.h"
+#include "node/operations/balancers/report.h"
 #include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/readiness.h"
 #include "node/transport/domain/topology.h"
@@ -13,16 +14,9 @@
 struct survey {
     struct node_configs all;
     const struct config *model; /* has the services; also stands for members whose configuration is unknown */
+    const json_t *view;         /* view.h */
     json_t *nodes;
 };
-
-static bool is_proxied(const struct config *c)
-{
-    for (unsigned i = 0; c->clients && i < c->listener_n; i++)
-        if (c->listeners[i].listener.proxy)
-            return true;
-    return false;
-}
 
 static void survey_init(const struct admin_call *c, struct survey *s)
 {
@@ -30,7 +24,7 @@ static void survey_init(const struct admin_call *c, struct survey *s)
     if (c->host->readiness)
         readiness_configs(c->host->readiness, &s->all);
     for (unsigned i = 0; !s->model && i < s->all.n; i++)
-        if (is_proxied(s->all.nodes[i].config))
+        if (way_is_proxied(s->all.nodes[i].config))
             s->model = s->all.nodes[i].config;
 }
 
@@ -79,10 +73,10 @@ static bool member_add(void *arg, const struct store_member *m)
     char *address = mem_strndup(m->address), host[RESOLVER_HOST_SIZE];
     uint16_t port;
     const bool has_port = resolver_split(address, host, &port);
-    json_t *row = json_pack("{s:o, s:s, s:b, s:b, s:s, s:o}", "name", admin_text(m->name), "zone",
+    json_t *row = json_pack("{s:o, s:s, s:b, s:b, s:s, s:O?}", "name", admin_text(m->name), "zone",
                             own && own->zone ? own->zone : "", "self", n == s->all.nodes, "known", n != NULL,
                             "shared_address", own && own->shared_address ? own->shared_address : "", "holds",
-                            n && n->results.serves ? json_boolean(n->results.holds_address) : json_null());
+                            json_object_get(own ? balancer_find(s->view, own->name) : NULL, "holds"));
     endpoints_add(s, own, has_port ? host : address, row);
     json_array_append_new(s->nodes, row);
     mem_free(address);
@@ -109,14 +103,14 @@ static void balancer_status(struct admin_call *c)
                                             listener_protocol_name(l->listener.protocol), "port", l->listener.port,
                                             "takes_mail", listener_duties(&l->listener) == DUTIES_WRITE));
     s.nodes = json_array();
+    s.view = ways_view(c->host->services->ways);
     store_member_each(v, member_add, &s);
     json_t *data = json_pack("{s:o, s:o}", "services", services, "nodes", s.nodes);
-    const json_t *view = ways_view(c->host->services->ways);
     int failing = 0; /* a load balancer has the state of its worst way in */
-    for (size_t i = 0; i < json_array_size(view); i++)
-        failing += strcmp(json_get_text(json_array_get(view, i), "state"), WAY_FAILS) == 0;
+    ELEMENTS_EACH(balancer, s.view)
+        failing += json_member_is(balancer, "state", WAY_FAILS);
     if (strcmp(c->request.verb->name, "balancer status") == 0) /* merlion-balancer.service keeps asking for the rest */
-        json_object_update_new(data, json_pack("{s:o*, s:i}", "balancers", json_deep_copy(view), "failing", failing));
+        json_object_update_new(data, json_pack("{s:o*, s:i}", "balancers", json_deep_copy(s.view), "failing", failing));
     else
         json_object_set_new(data, "read_only", json_boolean(!setting_equals(v, SETTING_QUORUM_LOSS_READ, "off")));
     admin_ok(c, data);
@@ -156,7 +150,7 @@ ADMIN_OPERATION(balancer_status, 135, balancer_status,
     .route = {"GET", "/balancers",
               "{failing:int, services:[{name, protocol, port:int, takes_mail:bool}], nodes:[{name, zone, self:bool, known:bool, shared_address, "
               "holds:bool|null, address, health?:" ENDPOINT ", listeners:{*:" ENDPOINT "}}], balancers:[{name, kind, address, "
-              "shared_address, state, holds:bool|null, keepalived, uses:[string], unused:[string], cause, fix, ways:[{address, "
+              "shared_address, state, holds:bool|null, keepalived, uses:[string], unused:[string], cut_off:bool, blocked_port:int|null, cause, fix, ways:[{address, "
               "family, port:int, service, state, witness:string|null, age_ms:int|null, cause, fix, only_shared?:bool, only_node?}]}]}"},
     .access = {.roles = AUDITOR})
 

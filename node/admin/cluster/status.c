@@ -7,7 +7,6 @@
 #include "node/core/cluster/notices.h"
 #include "node/core/cluster/upgrade.h"
 #include "node/core/cluster/zones.h"
-#include "node/operations/balancers/ways.h"
 #include "node/operations/monitor/alerts.h"
 #include "node/operations/monitor/probe.h"
 #include "node/operations/readiness/readiness.h"
@@ -136,7 +135,6 @@ static void status_got(struct task *t)
     json_t *others = alerts_notices(c->host->alerts);
     json_array_extend(notices, others);
     json_decref(others);
-    ways_notices(c->host->services->ways, notices);
     for (size_t i = 0; i < json_array_size(notices); i++)
         admin_note(data, json_sprintf("Notice: %s", json_get_text(json_array_get(notices, i), "text")));
     json_object_set_new(data, "notices", notices);

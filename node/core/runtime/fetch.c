@@ -58,7 +58,7 @@ static int result_error(struct fetch_transfer *t, CURLcode result)
     const char *detail = libcurl_error_text(&t->curl, result);
     switch (result) {
     case CURLE_OK:
-        return t->headers_complete ? 0 : err_set(&t->why, ERR_PROTOCOL, malformed);
+        return t->headers_complete || t->request->only_connects ? 0 : err_set(&t->why, ERR_PROTOCOL, malformed);
     case CURLE_COULDNT_CONNECT:
         return connect_error(t);
     case CURLE_PEER_FAILED_VERIFICATION:
@@ -119,6 +119,8 @@ static void report(struct fetch_transfer *t)
     const struct fetch_response response = {.status = (int)libcurl_info(&t->curl, CURLINFO_RESPONSE_CODE),
                                             .body = buf_slice(&t->body),
                                             .handle = t->curl.easy};
+    f->is_unreachable =
+        (t->error == ERR_TIMEOUT || t->error == ERR_UNAVAILABLE) && !libcurl_info(&t->curl, CURLINFO_NUM_CONNECTS);
     fetch_cancel(f);
     f->error = t->error;
     f->certificate_rejected = t->certificate_rejected;
@@ -292,6 +294,7 @@ static void connection_configure(struct fetch_transfer *t)
     /* A connection or TLS session of another request was checked by that request's rules. */
     SET(t, CURLOPT_FRESH_CONNECT, 1L);
     SET(t, CURLOPT_FORBID_REUSE, 1L);
+    SET(t, CURLOPT_CONNECT_ONLY, (long)t->request->only_connects);
     SET(t, CURLOPT_SSL_SESSIONID_CACHE, 0L);
     /* libcurl divides this time among the addresses. */
     SET(t, CURLOPT_CONNECTTIMEOUT_MS, (long)deadline_ms(t->request));

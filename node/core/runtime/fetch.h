@@ -44,9 +44,10 @@ struct fetch {
     struct dns *dns;     /* a resolver on the same loop (io/dns.h); "localhost" is loopback without a query */
     bool public_only;    /* never connect to a private address, or to one of this machine (inside.h) */
 
-    unsigned ms;     /* the deadline of the whole request, with the lookup; 0: FETCH_MS */
-    size_t body_max; /* bytes; a longer response body is an error */
-    bool any_status; /* otherwise every status but 200 is an error */
+    unsigned ms;        /* the deadline of the whole request, with the lookup; 0: FETCH_MS */
+    size_t body_max;    /* bytes; a longer response body is an error */
+    bool any_status;    /* otherwise every status but 200 is an error */
+    bool only_connects; /* sends no request, and the response is empty */
 
     /* Optional streaming. Neither callback may call a function of this header.
      * read supplies the body of a POST, read_n bytes in all, in place of `post`. It returns how many bytes it has stored, at
@@ -63,6 +64,7 @@ struct fetch {
      * ERR_PROTOCOL: a malformed response; ERR_UNAVAILABLE: any other failure (lookup, connection, TLS, status). */
     int error;
     bool certificate_rejected;       /* likewise: the failure is that the server's certificate could not be verified */
+    bool is_unreachable;             /* likewise: it is that no TCP connection was established */
     struct fetch_transfer *transfer; /* private; NULL: not in progress */
 };
 

@@ -177,12 +177,6 @@ json_t *knocks_answered(const struct knocks *k)
 
 /* ---- the plan ---- */
 
-void knocks_plan_begin(struct knocks *k)
-{
-    LIST_EACH(it, next, &k->targets)
-        container_of(it, struct target, link)->is_planned = false;
-}
-
 void knocks_plan_add(struct knocks *k, const char *owner, const char *address, uint16_t port, bool is_slow)
 {
     union resolver_address to;
@@ -204,15 +198,21 @@ void knocks_plan_add(struct knocks *k, const char *owner, const char *address, u
     list_append(&k->targets, &t->link);
 }
 
+static void target_free(struct target *t)
+{
+    attempt_end(t);
+    list_remove(&t->link);
+    mem_free(t);
+}
+
 void knocks_plan_end(struct knocks *k)
 {
     LIST_EACH(it, next, &k->targets) {
         struct target *t = container_of(it, struct target, link);
         if (t->is_planned)
-            continue;
-        attempt_end(t);
-        list_remove(it);
-        mem_free(t);
+            t->is_planned = false;
+        else
+            target_free(t);
     }
 }
 
@@ -228,8 +228,8 @@ void knocks_free(struct knocks **k)
 {
     if (!*k)
         return;
-    knocks_plan_begin(*k);
-    knocks_plan_end(*k);
+    LIST_EACH(it, next, &(*k)->targets)
+        target_free(container_of(it, struct target, link));
     json_decref((*k)->answered);
     mem_free(*k);
     *k = NULL;

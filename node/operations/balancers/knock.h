@@ -18,9 +18,8 @@ struct knocks;
 struct knocks *knocks_new(uv_loop_t *loop);
 void knocks_free(struct knocks **k); /* while the loop still runs */
 
-/* Replaces the targets: those that are added between the two calls keep their results. owner: a load balancer's name.
+/* knocks_plan_end drops the targets that have not been added since its last call. owner: a load balancer's name.
  * is_slow: every fifth round is enough while the result is steady. */
-void knocks_plan_begin(struct knocks *k);
 void knocks_plan_add(struct knocks *k, const char *owner, const char *address, uint16_t port, bool is_slow);
 void knocks_plan_end(struct knocks *k);
 

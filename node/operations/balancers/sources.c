@@ -33,51 +33,47 @@ static void save(const json_t *known, const struct config *c)
 static void publish(json_t *known, bool has_shared_address, bool trusts_subnets)
 {
     struct member_balancers m = {.trusts_subnets = trusts_subnets};
-    for (void *i = json_object_iter(known); i; i = json_object_iter_next(known, i)) {
-        json_t *balancer = json_object_iter_value(i), *sources = json_object_get(balancer, "sources");
-        struct slice group = json_get_slice(balancer, "group");
+    KEYS_EACH(id, known) {
+        struct slice group = json_get_slice(json_object_get(known, id), "group");
         if (has_shared_address && m.shared_n < PROXY_SOURCES_MAX)
             m.shared_n += network_parse(slice_word(&group), &m.shared[m.shared_n]) == 0;
-        for (void *k = json_object_iter(sources); k && m.source_n < PROXY_SOURCES_MAX;
-             k = json_object_iter_next(sources, k))
-            m.source_n += network_parse(slice_str(json_object_iter_key(k)), &m.sources[m.source_n]) == 0;
+        KEYS_EACH(source, json_at(known, id, "sources"))
+            if (m.source_n < PROXY_SOURCES_MAX)
+                m.source_n += network_parse(slice_str(source), &m.sources[m.source_n]) == 0;
     }
     proxy_trust_set(&m);
 }
 
 /* A node that has just started does not know all of its sources yet. */
-static void report_read(json_t *known, const struct way_report *m)
+static void report_read(json_t *known, const json_t *report)
 {
     char id[24];
-    (void)snprintf(id, sizeof id, "%" PRIu64, m->part.member);
-    json_t *sources = json_copy(json_at(m->json, "balancer", "sources"));
+    (void)snprintf(id, sizeof id, "%" PRIu64, json_get_u64(report, "id"));
+    json_t *sources = json_copy(json_at(report, "balancer", "sources"));
     if (!sources) {
         json_object_del(known, id);
         return;
     }
-    if (!json_get_bool(m->json, "settled"))
+    if (!json_get_bool(report, "settled"))
         json_object_update(sources, json_at(known, id, "sources"));
     json_object_set_new(known, id,
-                        json_pack("{s:O*, s:o}", "group", json_at(m->json, "balancer", "group"), "sources", sources));
+                        json_pack("{s:O*, s:o}", "group", json_at(report, "balancer", "group"), "sources", sources));
 }
 
-void balancer_sources_update(json_t **known, const struct config *c, const struct way_reports *reports,
-                             struct store_view *v)
+void balancer_sources_update(json_t **known, const struct config *c, const json_t *reports, struct store_view *v)
 {
     json_t *next = json_object();
     size_t behind_others = 0; /* members that expect a load balancer, but run none */
-    for (void *i = json_object_iter(*known); i; i = json_object_iter_next(*known, i)) {
+    KEYS_EACH(key, *known) {
         struct store_member member;
         uint64_t id;
-        if (slice_u64(slice_str(json_object_iter_key(i)), UINT64_MAX, &id) == 0 &&
-            store_member_get(v, id, &member) == 0)
-            json_object_set(next, json_object_iter_key(i), json_object_iter_value(i));
+        if (slice_u64(slice_str(key), UINT64_MAX, &id) == 0 && store_member_get(v, id, &member) == 0)
+            json_object_set(next, key, json_object_get(*known, key));
     }
-    for (const struct way_report *m = reports->members; m < reports->members + REPLICATION_MEMBERS_MAX; m++)
-        if (m->json) {
-            report_read(next, m);
-            behind_others += json_get_bool(m->json, "proxied") && !json_object_get(m->json, "balancer");
-        }
+    ELEMENTS_EACH(report, reports) {
+        report_read(next, report);
+        behind_others += json_get_bool(report, "proxied") && !json_object_get(report, "balancer");
+    }
     if (!json_equal(next, *known))
         save(next, c);
     json_decref(*known);

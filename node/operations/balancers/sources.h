@@ -11,7 +11,6 @@
 /* A new `known`, which is empty if the file is missing or damaged. */
 json_t *balancer_sources_load(const struct config *c);
 /* Replaces *known, saves it if it has changed, and sets whom the listeners trust. */
-void balancer_sources_update(json_t **known, const struct config *c, const struct way_reports *reports,
-                             struct store_view *v);
+void balancer_sources_update(json_t **known, const struct config *c, const json_t *reports, struct store_view *v);
 
 #endif

@@ -3,19 +3,20 @@
 #include "base/clock.h"
 #include "base/inside.h"
 #include "base/log.h"
+#include "base/split.h"
 #include "io/loop.h"
 #include "io/resolver.h"
+#include "node/core/runtime/metrics.h"
 #include "node/core/runtime/proxy_trust.h"
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/balancers/decisions.h"
-#include "node/operations/balancers/inventory.h"
 #include "node/operations/balancers/knock.h"
 #include "node/operations/balancers/local_balancer.h"
+#include "node/operations/balancers/outside.h"
 #include "node/operations/balancers/report.h"
 #include "node/operations/balancers/sources.h"
 #include "node/operations/balancers/view.h"
 #include "node/transport/domain/topology.h"
-#include "replication/condition.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,9 +29,8 @@ enum {
     CONFIRM_MS = 2500,       /* longer than the witnesses of a fault that all share can differ */
     VACANT_MS = 3000,        /* longer than a standby needs to take a released address */
     BACKOFF_MS = 600 * 1000, /* after it has given the address up in vain */
-    NOTICE_MS = 10000,       /* longer than a new member needs to get into the load balancers */
     IGNORED_MS = 8000,       /* keepalived follows a request to stand aside within 3 s */
-    PROBLEM_MS = 20000,
+    PROBLEM_MS = 20000,      /* longer than a load balancer needs to start, or to learn of a new member */
     CRASH_ORDER_MS = 2000,
 };
 
@@ -43,15 +43,16 @@ struct ways {
     struct way_reports reports;
     struct local_balancer local;
     struct ways_node node;
-    json_t *all, *view;        /* the reports, and what follows from them */
-    json_t *sources;           /* sources.h */
-    json_t *failed;            /* {SHARED: {PORT: true}}, see report.h */
-    json_t *notices, *noticed; /* those that have lasted; {text: since when} */
+    json_t *all, *view;                        /* the reports, and what follows from them */
+    json_t *sources;                           /* sources.h */
+    json_t *failed;                            /* {SHARED: {PORT: true}}, see report.h */
+    struct conditions found;                   /* with steady times; they are reported once they have lasted */
+    char cut_off[sizeof(struct reach){}.name]; /* outside_judge */
     int64_t ticked_ms, awake_ms, update_ms;
 
     bool stands_aside, held_then;
     /* Since when this has been true, or 0. */
-    int64_t worse_ms, vacant_ms, only_shared_ms, ignored_ms, alone_ms;
+    int64_t worse_ms, vacant_ms, only_shared_ms, ignored_ms;
     int64_t backoff_until_ms;
 
     char receiver[RESOLVER_HOST_SIZE]; /* ways_address_give */
@@ -67,56 +68,44 @@ static bool has_lasted(int64_t *since_ms, bool condition, int64_t ms)
     return condition && now - *since_ms >= ms;
 }
 
-static bool is_this_machine(const char *address)
-{
-    return domain_address_is_loopback(address) || inside_machine(address);
-}
-
 /* ---- this node's report ---- */
 
 /* Its listeners' address, and any other one of this machine from which health checks arrive. */
 static json_t *sources_find(const struct ways *w, json_t *ports)
 {
-    const char *address = json_get_text(json_first(ports), "address");
-    json_t *sources = json_pack("{s:b}", address, true), *checker;
-    for (size_t i = 0; i < json_array_size(w->all); i++)
-        json_object_foreach(json_object_get(json_array_get(w->all, i), "checkers"), address, checker)
-        {
+    json_t *sources = json_pack("{s:b}", json_get_text(json_object_get(ports, json_first_key(ports)), "address"), true);
+    ELEMENTS_EACH(report, w->all)
+        KEYS_EACH(address, json_object_get(report, "checkers"))
             if (!json_object_get(sources, address) && inside_machine(address))
                 json_object_set_new(sources, address, json_true());
-        }
     return sources;
-}
-
-/* Otherwise HAProxy fails keepalived's check on purpose, as without a quorum. */
-static bool has_ready_node(const struct ways *w)
-{
-    const json_t *own = balancer_find(w->view, w->config->name);
-    return json_array_size(json_object_get(own, "uses")) + json_array_size(json_object_get(own, "unused")) > 0;
 }
 
 static json_t *balancer_describe(struct ways *w, json_t *ports)
 {
     const uint64_t instance = w->local.instance;
-    const char *shared;
-    json_t *failed;
-    local_balancer_poll(&w->local, w->stands_aside || !has_ready_node(w));
+    local_balancer_poll(&w->local,
+                        w->stands_aside || !balancer_has_ready_node(balancer_find(w->view, w->config->name)));
     if (w->local.instance != instance)
         json_object_clear(w->failed);
     json_t *balancer = local_balancer_describe(&w->local, w->config, w->stands_aside);
     json_object_set_new(balancer, "sources", sources_find(w, ports));
-    json_object_foreach(w->failed, shared, failed)
-    {
-        json_object_set_new(json_at(balancer, "addresses", shared), "failed", json_copy(failed));
-    }
+    KEYS_EACH(shared, w->failed)
+        json_object_set_new(json_at(balancer, "addresses", shared), "failed",
+                            json_copy(json_object_get(w->failed, shared)));
     return balancer;
 }
 
 static json_t *report_make(struct ways *w)
 {
+    struct reaches outside;
+    outside_test(w->config, replication_clock_ms(w->services->replication), &outside);
+    (void)snprintf(w->cut_off, sizeof w->cut_off, "%s", outside_judge(&outside, w->all, w->cut_off));
     json_t *report = way_report_new(w->config, &w->node, w->watch);
     const int64_t settle_ms = w->config->shared_address ? SETTLE_MS : SETTLE_SLOW_MS;
     json_object_set_new(report, "settled", json_boolean(clock_steady_ms() - w->awake_ms >= settle_ms));
+    json_object_set_new(report, "outside", outside_describe(&outside));
+    json_object_set_new(report, "cut_off", json_string(w->cut_off));
     json_object_set_new(report, "knocks", knocks_results(w->knocks));
     if (w->config->shared_address && json_object_size(json_object_get(report, "ports")) > 0)
         json_object_set_new(report, "balancer", balancer_describe(w, json_object_get(report, "ports")));
@@ -126,17 +115,13 @@ static json_t *report_make(struct ways *w)
 /* Traffic to this machine's own addresses meets neither its firewall nor the network, so it proves nothing. */
 static void entry_plan(struct ways *w, const json_t *entry)
 {
-    json_t *addresses = json_at(entry, "balancer", "addresses"), *address, *value;
-    const char *name = json_get_text(entry, "name"), *shared, *port;
-    const bool is_separate = json_get_bool(entry, "separate");
-    const bool holds = json_get_bool(json_first(addresses), "holds");
+    const char *name = json_get_text(entry, "name");
+    const bool is_separate = json_get_bool(entry, "separate"), holds = inventory_holds(entry);
     if (json_get_bool(entry, "silent") || strcmp(name, w->config->name) == 0)
         return;
-    json_object_foreach(addresses, shared, address)
-    {
-        const bool is_here = (holds || is_separate) && is_this_machine(shared);
-        json_object_foreach(json_object_get(entry, "ports"), port, value)
-        {
+    KEYS_EACH(shared, json_at(entry, "balancer", "addresses")) {
+        const bool is_here = (holds || is_separate) && (domain_address_is_loopback(shared) || inside_machine(shared));
+        KEYS_EACH(port, json_object_get(entry, "ports")) {
             const char *own = inventory_own_address(entry, shared, port);
             const uint16_t number = (uint16_t)strtoul(port, NULL, 10);
             if (holds && !is_here)
@@ -149,90 +134,50 @@ static void entry_plan(struct ways *w, const json_t *entry)
 
 /* ---- standing aside ---- */
 
-static bool is_held(const struct ways *w, const json_t *own)
-{
-    for (size_t i = 0; i < json_array_size(w->view); i++) {
-        const json_t *b = json_array_get(w->view, i);
-        if ((b == own || balancer_is_partner(own, b)) && json_get_bool(b, "holds"))
-            return true;
-    }
-    return false;
-}
-
 /* The holder waits for the other standbys, one of which would take the address otherwise. */
 static bool is_giving(const struct ways *w, const json_t *own)
 {
     const json_t *receiver = balancer_find(w->view, w->receiver);
     if (w->has_given_up || !balancer_is_partner(own, receiver) || json_get_bool(receiver, "holds"))
         return false;
-    for (size_t i = 0; json_get_bool(own, "holds") && i < json_array_size(w->view); i++) {
-        const json_t *b = json_array_get(w->view, i);
-        if (b != receiver && balancer_is_partner(own, b) && json_member_is(b, "keepalived", "backup"))
+    ELEMENTS_EACH(b, w->view)
+        if (json_get_bool(own, "holds") && b != receiver && balancer_is_standby(own, b))
             return false;
-    }
     return true;
 }
 
-static bool way_fails_only_shared(const json_t *way)
-{
-    return json_get_bool(way, "only_shared");
-}
+enum choice { CHOOSE_ALL, CHOOSE_ONLY_SHARED, CHOOSE_UNPROVEN, CHOOSE_STILL_FAILED };
 
-static bool way_is_unproven(const json_t *way)
+static void failures_set(struct ways *w, const json_t *own, enum choice choice)
 {
-    return !json_member_is(way, "state", WAY_WORKS);
-}
-
-/* A new {SHARED: {PORT: true}} of the chosen ways, or with NULL of all. */
-static json_t *ways_choose(const json_t *balancer, bool (*is_chosen)(const json_t *way))
-{
-    const json_t *ways = json_object_get(balancer, "ways");
     json_t *chosen = json_object();
-    for (size_t i = 0; i < json_array_size(ways); i++) {
-        const json_t *way = json_array_get(ways, i);
+    WAYS_EACH(way, own) {
+        const char *shared = json_get_text(way, "address");
         char port[24];
         (void)snprintf(port, sizeof port, "%d", (int)json_get_int(way, "port"));
-        if (is_chosen && !is_chosen(way))
-            continue;
-        json_t *one = json_pack("{s:{s:b}}", json_get_text(way, "address"), port, true);
+        const bool is_unproven = !json_member_is(way, "state", WAY_WORKS);
+        const bool is_chosen[] = {true, json_get_bool(way, "only_shared"), is_unproven,
+                                  is_unproven && json_at(w->failed, shared, port)};
+        json_t *one = is_chosen[choice] ? json_pack("{s:{s:b}}", shared, port, true) : NULL;
         json_object_update_recursive(chosen, one);
         json_decref(one);
     }
-    return chosen;
-}
-
-/* Takes the reference. */
-static void failures_set(struct ways *w, json_t *failed)
-{
     json_decref(w->failed);
-    w->failed = failed;
+    w->failed = chosen;
 }
 
 /* A standby's tests cannot show these failures, so without a record it would count as good again, and the address would circle. */
 static void failures_remember(struct ways *w, const json_t *own)
 {
-    json_t *only_shared = ways_choose(own, way_fails_only_shared);
-    const bool has_failed = has_lasted(&w->only_shared_ms, json_object_size(only_shared) > 0, KNOCK_ROUND_MS);
+    bool only_shared = false;
+    WAYS_EACH(way, own)
+        only_shared |= json_get_bool(way, "only_shared");
+    const bool has_failed = has_lasted(&w->only_shared_ms, only_shared, KNOCK_ROUND_MS);
     const bool holds = json_get_bool(own, "holds") && clock_steady_ms() >= w->leave_until_ms;
-    const char *shared, *port;
-    json_t *ports, *value;
-    void *next;
-    if (has_lasted(&w->ignored_ms, w->stands_aside && json_member_is(own, "keepalived", "backup"), IGNORED_MS)) {
-        failures_set(w, ways_choose(own, NULL));
-    } else if (holds && has_failed) {
-        failures_set(w, json_incref(only_shared));
-    } else if (holds && json_object_size(w->failed) > 0) {
-        json_t *unproven = ways_choose(own, way_is_unproven);
-        json_object_foreach(w->failed, shared, ports)
-        {
-            json_object_foreach_safe(ports, next, port, value) {
-                if (!json_at(unproven, shared, port))
-                    json_object_del(ports, port);
-            }
-        }
-        json_decref(unproven);
-    }
-    json_decref(only_shared);
+    if (has_lasted(&w->ignored_ms, w->stands_aside && json_member_is(own, "keepalived", "backup"), IGNORED_MS))
+        failures_set(w, own, CHOOSE_ALL);
+    else if (holds)
+        failures_set(w, own, has_failed ? CHOOSE_ONLY_SHARED : CHOOSE_STILL_FAILED);
 }
 
 /* Why this node's load balancer should not have the address, or NULL. Without a holder, any load balancer is better than none. */
@@ -241,7 +186,7 @@ static const char *aside_reason(struct ways *w, const json_t *own, bool is_remov
     const int64_t now = clock_steady_ms();
     const bool is_leaving = !w->node.is_listening && balancer_has_sound_standby(w->view, own);
     const bool is_worse = has_lasted(&w->worse_ms, is_leaving || balancer_better(w->view, own), CONFIRM_MS);
-    const bool is_vacant = has_lasted(&w->vacant_ms, !is_held(w, own), VACANT_MS);
+    const bool is_vacant = has_lasted(&w->vacant_ms, !balancer_address_is_held(w->view, own), VACANT_MS);
     if (is_removed)
         return "this node is no member of the cluster";
     if (is_vacant) {
@@ -270,57 +215,71 @@ static void aside_decide(struct ways *w, const json_t *own, bool is_removed)
 /* ---- for the operator ---- */
 
 /* A member that sends no reports may have a load balancer, and may get clients. */
-static void stop_risks_publish(const struct ways *w, bool is_complete)
+static void stop_risks_publish(const struct ways *w)
 {
     for (size_t i = 0; i < REPLICATION_MEMBERS_MAX; i++) {
-        const char *name = is_complete ? json_get_text(json_array_get(w->all, i), "name") : "";
+        const char *name = w->reports.is_complete ? json_get_text(json_array_get(w->all, i), "name") : "";
         const json_t *balancer = balancer_find(w->view, name);
-        const uint64_t id = way_reports_member(&w->reports, name);
+        const uint64_t id = ways_member(w, name);
         w->services->last_balancers[i] = balancer && balancer_is_last(w->view, w->all, balancer) ? id : 0;
         w->services->only_backends[i] = balancers_use_only(w->view, name) ? id : 0;
     }
 }
 
-static void notices_update(struct ways *w)
+/* Each node reports its own load balancer, and the leader the separate ones. All follow those, so that a new leader leaves no gap. */
+static void conditions_report(struct ways *w, bool is_leader, struct conditions *out)
 {
-    json_t *found = json_array(), *noticed = json_object(), *notice;
-    size_t i;
-    balancers_notices(w->view, w->all, found);
-    json_array_clear(w->notices);
-    json_array_foreach(found, i, notice)
-    {
-        const char *text = json_get_text(notice, "text");
-        int64_t since_ms = json_get_int(w->noticed, text);
-        if (has_lasted(&since_ms, true, NOTICE_MS))
-            json_array_append(w->notices, notice);
-        json_object_set_new(noticed, text, json_integer(since_ms));
+    const json_t *own = balancer_find(w->view, w->config->name);
+    struct conditions found = {};
+    ELEMENTS_EACH(b, w->view)
+        if (b == own || json_member_is(b, "kind", "separate"))
+            balancer_conditions(w->view, w->all, b, &found);
+    condition_add_for(&found, CONDITION_SHARED_ADDRESS, w->config->name, "%s",
+                      balancer_address_fault(w->view, w->all, own, w->reports.is_complete));
+    conditions_date(&found, &w->found, clock_steady_ms());
+    conditions_close(&w->found);
+    w->found = found;
+    CONDITIONS_EACH(c, &found) {
+        const bool is_own = strcmp(c->subject, w->config->name) == 0;
+        const int64_t wait_ms = condition_kinds[c->code].leaves ? 2 * CONFIRM_MS : PROBLEM_MS;
+        if ((is_own || is_leader) && clock_steady_ms() - c->since_ms >= wait_ms)
+            condition_add_for(out, c->code, is_own ? "" : c->subject, "%s", c->detail);
     }
-    json_decref(found);
-    json_decref(w->noticed);
-    w->noticed = noticed;
+    if (w->cut_off[0])
+        condition_add(out, CONDITION_OUTSIDE_UNREACHABLE, "it lacks %s, which another node has", w->cut_off);
+}
+
+static void failing_write(void *arg, const char *name, struct buf *out)
+{
+    const struct ways *w = arg;
+    ELEMENTS_EACH(b, w->view) {
+        unsigned n = 0;
+        WAYS_EACH(way, b)
+            n += json_member_is(way, "state", WAY_FAILS);
+        metrics_sample_write(out, name, "balancer", json_get_text(b, "name"), n);
+    }
+}
+
+void ways_metrics(struct ways *w, struct metrics *m)
+{
+    metrics_gauge_family(m, "merlion_ways_in_failing",
+                         "Addresses and ports on which the load balancer fails, also as a standby", failing_write, w);
 }
 
 /* ---- the tick ---- */
 
-/* The separate load balancers that any node still remembers. */
-static json_t *knocked_list(const json_t *reports)
-{
-    json_t *names = json_object();
-    for (size_t i = 0; i < json_array_size(reports); i++)
-        if (!json_get_bool(json_array_get(reports, i), "silent"))
-            json_object_update(names, json_object_get(json_array_get(reports, i), "knocks"));
-    return names;
-}
-
 static void view_update(struct ways *w, struct slice listed)
 {
-    json_t *knocked = knocked_list(w->all), *shown = inventory_make(w->all, listed, knocked);
+    json_t *knocked = json_object(); /* has the separate load balancers that any node still remembers */
+    ELEMENTS_EACH(report, w->all)
+        if (!json_get_bool(report, "silent"))
+            json_object_update(knocked, json_object_get(report, "knocks"));
+    json_t *shown = inventory_make(w->all, listed, knocked);
     json_t *tested = inventory_make(w->all, listed, knocks_answered(w->knocks));
     json_decref(w->view);
     w->view = view_make(w->all, shown, replication_clock_ms(w->services->replication));
-    knocks_plan_begin(w->knocks);
-    for (size_t i = 0; i < json_array_size(tested); i++)
-        entry_plan(w, json_array_get(tested, i));
+    ELEMENTS_EACH(entry, tested)
+        entry_plan(w, entry);
     knocks_plan_end(w->knocks);
     json_decref(knocked);
     json_decref(shown);
@@ -331,13 +290,12 @@ static void update(struct ways *w, const struct replication_now *now)
 {
     struct store_view *v;
     struct store_member record;
-    bool is_complete;
     if (store_view_open(w->services->store, &v))
         return;
-    way_reports_own_set(&w->reports, now->id, report_make(w));
+    json_t *report = report_make(w);
     json_decref(w->all);
-    w->all = way_reports_all(&w->reports, v, &is_complete);
-    balancer_sources_update(&w->sources, w->config, &w->reports, v);
+    w->all = way_reports_exchange(&w->reports, now->id, report, v);
+    balancer_sources_update(&w->sources, w->config, w->all, v);
     view_update(w, setting_value(v, SETTING_BALANCER_ADDRESSES));
     const bool is_removed = now->refused == ERR_DENIED || (now->applied > 0 && !now->syncing && w->node.is_listening &&
                                                            store_member_get(v, now->id, &record) == ERR_NOTFOUND);
@@ -347,9 +305,7 @@ static void update(struct ways *w, const struct replication_now *now)
         failures_remember(w, own);
         aside_decide(w, own, is_removed);
     }
-    (void)has_lasted(&w->alone_ms, own && is_complete && balancer_lacks_standby(w->view, own), 0);
-    stop_risks_publish(w, is_complete);
-    notices_update(w);
+    stop_risks_publish(w);
 }
 
 void ways_tick(struct ways *w, const struct replication_now *now, const struct ways_node *node,
@@ -371,9 +327,7 @@ void ways_tick(struct ways *w, const struct replication_now *now, const struct w
         w->crash_until_ms = 0;
         (void)local_balancer_crash_order(w->config, false);
     }
-    if (w->alone_ms && ms - w->alone_ms >= PROBLEM_MS)
-        condition_add(problems, CONDITION_SHARED_ADDRESS,
-                      "no other load balancer could serve clients if this one failed. See: mailctl balancer status");
+    conditions_report(w, now->is_leader, problems);
 }
 
 /* ---- for other modules ---- */
@@ -385,12 +339,7 @@ const json_t *ways_view(const struct ways *w)
 
 uint64_t ways_member(const struct ways *w, const char *name)
 {
-    return way_reports_member(&w->reports, name);
-}
-
-void ways_notices(const struct ways *w, json_t *notices)
-{
-    json_array_extend(notices, w->notices);
+    return json_get_u64(balancer_find(w->all, name), "id");
 }
 
 void ways_each_losing_trust(const struct ways *w, void (*visit)(void *arg, const char *address), void *arg)
@@ -415,10 +364,20 @@ bool ways_stands_aside(const struct ways *w)
 
 bool ways_has_witness(const struct ways *w)
 {
-    for (size_t i = 1; i < json_array_size(w->all); i++)
-        if (json_get_bool(json_array_get(w->all, i), "probes") && !json_get_bool(json_array_get(w->all, i), "silent"))
+    ELEMENTS_EACH(report, w->all)
+        if (json_get_bool(report, "probes") && !json_get_bool(report, "silent") &&
+            !json_get_text(report, "cut_off")[0] && !json_member_is(report, "name", w->config->name))
             return true;
     return false;
+}
+
+bool ways_are_cut_off(const struct ways *w)
+{
+    const json_t *own = balancer_find(w->view, w->config->name);
+    ELEMENTS_EACH(b, w->view)
+        if (json_get_bool(b, "cut_off") && json_get_bool(b, "holds") && (!own || balancer_is_partner(own, b)))
+            return true;
+    return w->cut_off[0];
 }
 
 void ways_address_give(struct ways *w, const char *name, int64_t lease_ms)
@@ -433,9 +392,9 @@ void ways_address_leave(struct ways *w, int64_t lease_ms, bool has_failed)
 {
     const json_t *own = balancer_find(w->view, w->config->name);
     if (has_failed && json_get_bool(own, "holds"))
-        failures_set(w, ways_choose(own, way_is_unproven));
+        failures_set(w, own, CHOOSE_UNPROVEN);
     else if (has_failed && (w->vacant_ms || w->has_given_up))
-        failures_set(w, ways_choose(own, NULL));
+        failures_set(w, own, CHOOSE_ALL);
     w->leave_until_ms = clock_steady_ms() + lease_ms;
     w->update_ms = 0;
 }
@@ -450,11 +409,11 @@ int balancer_addresses_check(struct store_view *, const char *name, struct slice
 {
     unsigned count = 0;
     for (struct slice word; (word = slice_word(&value)).n > 0;)
-        for (size_t n; word.n > 0; word = slice_from(word, n < word.n ? n + 1 : n)) {
+        while (word.n > 0) {
             char text[RESOLVER_HOST_SIZE];
             union resolver_address address;
-            n = slice_find(word, ',');
-            (void)snprintf(text, sizeof text, "%.*s", (int)n, (const char *)word.p);
+            const struct slice one = split_next(&word, ',');
+            (void)snprintf(text, sizeof text, "%.*s", (int)one.n, (const char *)one.p);
             if (!resolver_address_parse(text, &address) || ++count > LISTED_MAX)
                 return err_set(
                     e, ERR_INVALID,
@@ -477,8 +436,7 @@ struct ways *ways_new(struct services *s, const struct config *c, struct loop *l
                        .reports = {.services = s},
                        .view = json_array(),
                        .sources = balancer_sources_load(c),
-                       .failed = json_object(),
-                       .notices = json_array()};
+                       .failed = json_object()};
     if (c->shared_address)
         (void)local_balancer_crash_order(c, false);
     return w;
@@ -499,8 +457,7 @@ void ways_free(struct ways **wp)
     json_decref(w->all);
     json_decref(w->view);
     json_decref(w->failed);
-    json_decref(w->notices);
-    json_decref(w->noticed);
+    conditions_close(&w->found);
     json_decref(w->sources);
     mem_free(w);
     *wp = NULL;

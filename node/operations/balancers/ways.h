@@ -1,8 +1,9 @@
 /* The ways in to the cluster: each load balancer, address and port, as other machines see it (docs/guide/load-balancers.md). The
  * state is in memory only, except for that of sources.h. Main thread, unless noted.
  *
- *   knock ─────────┐                                     ┌──► mailctl balancer status, notices, problems
+ *   knock ─────────┐                                     ┌──► mailctl balancer status, conditions
  *   health checks ─┼──► report ──► all members ──► view ─┼──► node ok-to-stop
+ *   outside ───────┤                                     │
  *   local_balancer ┘                                     └──► aside ──► HAProxy's /alive ──► keepalived */
 #ifndef NODE_BALANCERS_WAYS_H
 #define NODE_BALANCERS_WAYS_H
@@ -14,6 +15,7 @@
 #include <jansson.h>
 
 struct loop;
+struct metrics;
 struct proxy_watch;
 
 /* What the rest of the node knows. */
@@ -25,6 +27,7 @@ struct ways_node {
 
 /* The arguments outlive the result. */
 struct ways *ways_new(struct services *s, const struct config *c, struct loop *loop, struct proxy_watch *watch);
+void ways_metrics(struct ways *w, struct metrics *m);
 void ways_stop(struct ways *w);  /* while the loop still runs; no tick may follow */
 void ways_free(struct ways **w); /* after it has ended */
 
@@ -36,13 +39,14 @@ void ways_tick(struct ways *w, const struct replication_now *now, const struct w
 const json_t *ways_view(const struct ways *w);
 /* The ID of the member that reports under this name, or 0. */
 uint64_t ways_member(const struct ways *w, const char *name);
-void ways_notices(const struct ways *w, json_t *notices);
 /* Visits the machines that request this node's health checks, and whose PROXY headers format 8 no longer accepts. Any thread. */
 void ways_each_losing_trust(const struct ways *w, void (*visit)(void *arg, const char *address), void *arg);
 /* This node's load balancer must not have the shared address now. */
 bool ways_stands_aside(const struct ways *w);
 /* Another node's probe reaches the service from outside the machine of the load balancer. */
 bool ways_has_witness(const struct ways *w);
+/* This node, or the one with its shared address, cannot reach the outside, so a successful probe proves nothing. */
+bool ways_are_cut_off(const struct ways *w);
 
 /* ---- for the failover drill; each effect ends by itself ---- */
 

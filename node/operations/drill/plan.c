@@ -42,8 +42,8 @@ static int members_check(const struct drill_scene *s, struct err_detail *e)
             return err_set(e, ERR_CONFLICT, "%s is not in service (%s)", m->name, problems_member_state(m));
     }
     problems_find(s->status, s->services);
-    CONDITIONS_EACH(c, s->status->conditions)
-        if (condition_kinds[c->code].takes & TAKES_REDUNDANCY)
+    CONDITIONS_EACH(c, s->status->conditions) /* balancers_check judges the ways in, some of which a drill tests again */
+        if (condition_kinds[c->code].takes & TAKES_REDUNDANCY && c->code != CONDITION_WAY_IN_FAILS)
             return err_set(e, ERR_CONFLICT, "%s: %s", c->subject, c->detail);
     return 0;
 }

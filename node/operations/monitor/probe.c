@@ -55,7 +55,7 @@ struct probe {
     struct probe_sample counted; /* its sample, without the failures of checks that have never passed */
     bool is_good;                /* that has no failure, and the node has no other sign of an outage */
     bool is_witness;             /* that round came from another machine than the server's */
-    bool is_hearsay;             /* it stayed on this machine, and another node is a witness */
+    bool is_hearsay;             /* it stayed on this machine while another node is a witness, or ways_are_cut_off */
     unsigned failures;           /* rounds in a row */
 };
 
@@ -289,11 +289,17 @@ static void round_free(struct round *r)
 
 static void heartbeat_follow(struct probe *p, const struct probe_sample *s)
 {
-    int64_t now = clock_steady_ms();
-    if (!p->is_good || !heartbeat_refresh(&p->heartbeat) || now < p->heartbeat.due_ms)
+    struct heartbeat *h = &p->heartbeat;
+    const int64_t now = clock_steady_ms(), next_ms = now + HEARTBEAT_INTERVALS * s->interval_ms - s->interval_ms / 2;
+    if (!p->plan.enabled || !heartbeat_refresh(h))
         return;
-    p->heartbeat.due_ms = now + HEARTBEAT_INTERVALS * s->interval_ms - s->interval_ms / 2;
-    heartbeat_call(&p->heartbeat, trust_get(p), NULL, NULL);
+    if (p->is_good && !p->is_hearsay && now >= h->due_ms) {
+        h->due_ms = h->test_ms = next_ms;
+        heartbeat_call(h, trust_get(p), false, NULL, NULL);
+    } else if (now >= h->test_ms) {
+        h->test_ms = next_ms;
+        heartbeat_call(h, trust_get(p), true, NULL, NULL);
+    }
 }
 
 /* Nodes serve pages without a quorum, and a paired cluster answers, but nobody can log in. Another protocol's login shows a quorum
@@ -336,10 +342,9 @@ static void round_end(struct probe *p, struct round *r)
     failures_count(p, r);
     const bool is_local = r->paths >> PROBE_PATH_LOCAL & 1;
     p->is_witness = !is_local && r->paths >> PROBE_PATH_REMOTE & 1 && !r->report.sample.cut_off;
-    p->is_hearsay = is_local && ways_has_witness(p->services->ways);
+    p->is_hearsay = (is_local && ways_has_witness(p->services->ways)) || ways_are_cut_off(p->services->ways);
     const struct probe_sample witnessed = sample_witnessed(p);
-    if (!p->is_hearsay)
-        heartbeat_follow(p, &p->counted);
+    heartbeat_follow(p, &p->counted);
     if (r->scheduled && p->observer)
         p->observer(p->observer_arg, &witnessed);
     round_free(r);
@@ -459,7 +464,7 @@ void probe_heartbeat_test(struct probe *p, probe_heartbeat_done *done, void *arg
     if (p->plan.obstacle) {
         done(arg, p->plan.obstacle);
     } else if (p->is_good) {
-        heartbeat_call(&p->heartbeat, trust_get(p), done, arg);
+        heartbeat_call(&p->heartbeat, trust_get(p), false, done, arg);
     } else {
         failure_describe(&p->counted, &e);
         done(arg, e.text);

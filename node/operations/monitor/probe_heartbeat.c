@@ -1,6 +1,8 @@
 #include "node/operations/monitor/probe_heartbeat.h"
 
+#include "base/clock.h"
 #include "node/core/cluster/sealed.h"
+#include "node/core/runtime/reach.h"
 
 enum { RESPONSE_MAX = 64 * 1024 };
 
@@ -10,6 +12,7 @@ struct call {
     struct heartbeat *heartbeat;
     probe_heartbeat_done *done;
     void *arg;
+    int64_t began_ms;
 };
 
 /* The message quotes nothing, because it goes to the log. */
@@ -24,7 +27,8 @@ int heartbeat_url_check(struct store_view *, const char *name, struct slice valu
 static void call_end(struct call *c, const char *error)
 {
     struct heartbeat *h = c->heartbeat;
-    h->failures = error ? h->failures + 1 : 0;
+    if (!c->fetch.only_connects)
+        h->failures = error ? h->failures + 1 : 0;
     if (error)
         err_set(&h->why, 0, "%s", error);
     list_remove(&c->link);
@@ -35,12 +39,16 @@ static void call_end(struct call *c, const char *error)
 
 static void call_answered(struct fetch *f, const struct fetch_response *r, const char *why)
 {
+    struct call *c = container_of(f, struct call, fetch);
     struct err_detail e;
-    if (r && r->status / 100 != 2) {
+    reach_note("a connection to the server of the heartbeat URL", !f->is_unreachable, c->began_ms);
+    if (f->is_unreachable)
+        c->heartbeat->test_ms = 0;
+    if (r && !f->only_connects && r->status / 100 != 2) {
         err_set(&e, 0, "the web server responded with status %d", r->status);
         why = e.text;
     }
-    call_end(container_of(f, struct call, fetch), why);
+    call_end(c, why);
 }
 
 static int url_read(const struct services *s, struct buf *url)
@@ -55,7 +63,7 @@ static int url_read(const struct services *s, struct buf *url)
     return rc;
 }
 
-void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, probe_heartbeat_done *done, void *arg)
+void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, bool only_connects, probe_heartbeat_done *done, void *arg)
 {
     struct buf url = {0};
     struct call *c = mem_alloc(sizeof *c);
@@ -63,10 +71,12 @@ void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, probe_heartbeat_done *d
                                  .trust = trust,
                                  .body_max = RESPONSE_MAX,
                                  .any_status = true,
+                                 .only_connects = only_connects,
                                  .done = call_answered},
                        .heartbeat = h,
                        .done = done,
-                       .arg = arg};
+                       .arg = arg,
+                       .began_ms = clock_steady_ms()};
     list_append(&h->calls, &c->link);
     if (url_read(h->services, &url)) {
         call_end(c, "cannot decrypt heartbeat.url; set it again");
@@ -95,7 +105,7 @@ bool heartbeat_refresh(struct heartbeat *h)
     store_view_close(&v);
     if (checksum != h->url_checksum) {
         h->url_checksum = checksum;
-        h->due_ms = 0;
+        h->due_ms = h->test_ms = 0;
         h->failures = 0;
     }
     return checksum != 0;

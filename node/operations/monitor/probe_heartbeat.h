@@ -13,6 +13,7 @@ struct heartbeat {
     struct list calls;
     uint64_t url_checksum; /* of the stored setting; 0: there is none */
     int64_t due_ms;        /* steady clock */
+    int64_t test_ms;       /* likewise, for a call that only connects */
     unsigned failures;     /* in a row */
     struct err_detail why; /* of the last failure */
 };
@@ -26,7 +27,7 @@ void heartbeat_close(struct heartbeat *h);
 bool heartbeat_refresh(struct heartbeat *h);
 /* Unlike url_checksum, it stays when the same URL is encrypted again. */
 uint64_t heartbeat_url_hash(const struct heartbeat *h);
-/* `done` may be NULL. */
-void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, probe_heartbeat_done *done, void *arg);
+/* only_connects: tests whether this node reaches the server, which does not count as a heartbeat. `done` may be NULL. */
+void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, bool only_connects, probe_heartbeat_done *done, void *arg);
 
 #endif

@@ -54,7 +54,7 @@ def finds(t, lan, asked, broken, what, cause):
     check(run["state"] == "failed" and broken.name in run["error"] and cause in run["error"], run)
     check(all(s["state"] == "skipped" for s in run["steps"] if s["kind"] == "away"), f"a node was taken away: {run}")
     check(lan.holder() not in (None, broken), "the address stays with the broken standby")
-    wait_for(lambda: [n["nodes"] for n in asked.ask("status")["notices"] if n["code"] == "way-in-fails"] == [[broken.name]], PATIENCE_S,
+    wait_for(lambda: [c["subject"] for c in asked.ask("status")["conditions"] if c["code"] == "way-in-fails"] == [broken.name], PATIENCE_S,
              lambda: f"the standby counts as good again: {asked.ctl('balancer', 'status')}", 0.5)
     t.say(f"{what}: an outage of {outage_s:.1f} s; {run['error']}")
 

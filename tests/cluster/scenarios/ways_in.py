@@ -11,6 +11,7 @@ import threading
 import time
 
 from support.cluster import check, wait_for
+from support.health import say_alert
 from support.hosts import MADE, NETWORK, PATIENCE_S, SHARED, SHARED6, Lan, each
 
 PORTS = [993, 143, 995, 4190, 465, 587, 25, 443, 80]
@@ -26,7 +27,7 @@ CODES = ("way-in-fails", "balancer-omits-node")
 class Fault:
     plant: object  # both are called with the machine
     repair: object
-    text: str  # of the notice; empty: no test of a standby shows it
+    text: str  # of the condition; empty: no test of a standby shows it
     stops_logins: bool = True
 
 
@@ -111,20 +112,24 @@ class Client(threading.Thread):
             attempt.join()
 
 
-def notices(member):
-    return [n for n in member.ask("status").get("notices", []) if n["code"] in CODES]
+def faults(member):
+    return [c for c in member.ask("status").get("conditions", []) if c["code"] in CODES]
 
 
 def balancers(member):
     return member.ask("balancer status").get("balancers", [])
 
 
+def out_of_rotation(member):
+    return [m.name for m in member.lan.machines if not member.works(f"curl -sf {m.address}:9180/readyz/read")]
+
+
 def wait_sound(lan):
     """Another machine has seen every way in work, and each standby could take over."""
     def is_sound(m):
         found = balancers(m)
-        return len(found) == len(lan.machines) and not notices(m) and all(
-            b["state"] == "works" and b["keepalived"] in ("master", "backup") and not b["unused"] for b in found)
+        return len(found) == len(lan.machines) and not faults(m) and all(
+            b["state"] == "works" and b["keepalived"] in ("master", "backup") and len(b["uses"]) == len(found) for b in found)
     for m in lan.machines:
         wait_for(lambda: is_sound(m), PATIENCE_S, lambda: m.run("mailctl balancer status; mailctl status").stdout, 0.5)
     return lan.holder()
@@ -159,13 +164,18 @@ def standby_breaks(t, lan, name, fault):
     standby = next(m for m in lan.machines if m is not holder)
     fault.plant(standby)
     began = time.monotonic()
-    wait_for(lambda: any(n["nodes"][0] == standby.name and fault.text in n["text"] for n in notices(holder)), PATIENCE_S,
-             lambda: f"{name} at {standby.name} is not named: {notices(holder)}", 0.5)
+    wait_for(lambda: any(n["subject"] == standby.name and fault.text in n["detail"] for n in faults(holder)), PATIENCE_S,
+             lambda: f"{name} at {standby.name} is not named: {faults(holder)}", 0.5)
     t.say(f"standby, {name}: named after {time.monotonic() - began:.0f} s")
-    check(all(n["nodes"][0] == standby.name for n in notices(holder)), f"{name}: another node is blamed: {notices(holder)}")
+    check(all(n["subject"] == standby.name for n in faults(holder)), f"{name}: another node is blamed: {faults(holder)}")
     status = holder.run("mailctl balancer status --json")
     fails = any(way["state"] == "fails" for b in json.loads(status.stdout)["balancers"] for way in b["ways"])
     check(status.returncode == int(fails), f"{name}: balancer status exits with {status.returncode}: {status.stdout}")
+    check(holder.works("mailctl status") != fails, f"{name}: the exit status of mailctl status")
+    if name.startswith("port-"):
+        check(out_of_rotation(holder) == [standby.name], f"{name}: out of the rotation: {out_of_rotation(holder)}")
+        check([c["severity"] for c in faults(holder)] == ["warning"], f"{name}: not one warning: {faults(holder)}")
+        say_alert("way-in-fails", "ticket")
     check(holder.works("mailctl node ok-to-stop"), f"{name}: the holder may not stop, although a good standby is left")
     fault.repair(standby)
     check(wait_sound(lan) is holder and moves(lan) == moved, f"{name}: the address has moved")
@@ -206,8 +216,9 @@ def shared_cause(t, lan):
     holder, moved = wait_sound(lan), moves(lan)
     before = down_s(holder)
     each(FAULTS["port-993"].plant, lan.machines)
-    wait_for(lambda: len(notices(holder)) == 3, PATIENCE_S, lambda: f"a cause that all share: {notices(holder)}", 0.5)
+    wait_for(lambda: len(faults(holder)) == 3, PATIENCE_S, lambda: f"a cause that all share: {faults(holder)}", 0.5)
     wait_for(lambda: down_s(holder) > before, PATIENCE_S, "uptime believes the holder's own probe", 0.5)
+    check(not out_of_rotation(holder), "a cause that all share has taken a node out")
     check(holder.works("mailctl node ok-to-stop"), "the holder may not stop, although the standbys are no worse")
     each(FAULTS["port-993"].repair, lan.machines)
     check(wait_sound(lan) is holder and moves(lan) == moved, "a cause that all share has moved the address")
@@ -217,7 +228,7 @@ def shared_cause(t, lan):
 def address_does_not_circle(t, lan):
     moved = moves(lan)
     each(FAULTS["shared-address"].plant, lan.machines)
-    wait_for(lambda: len(notices(lan.machines[0])) == 3, 2 * PATIENCE_S, lambda: f"{notices(lan.machines[0])}", 1)
+    wait_for(lambda: len(faults(lan.machines[0])) == 3, 2 * PATIENCE_S, lambda: f"{faults(lan.machines[0])}", 1)
     time.sleep(30)
     check(moves(lan) - moved == 2 and lan.holder(), f"the address has moved {moves(lan) - moved} times")
     for m in lan.machines:
@@ -296,8 +307,8 @@ def separate_pair(t):
                             (lambda: trust([node, other], lan.holder().address), "does not trust it"), (standby.power_off, "not running")):
             plant()
             began = time.monotonic()
-            wait_for(lambda: [standby.address in n["text"] and text in n["text"] for n in notices(node)] == [True], PATIENCE_S,
-                     lambda: f"a separate standby, {text}: {notices(node)}", 0.5)
+            wait_for(lambda: [standby.address in n["detail"] and text in n["detail"] for n in faults(node)] == [True], PATIENCE_S,
+                     lambda: f"a separate standby, {text}: {faults(node)}", 0.5)
             t.say(f"separate standby, {text}: named after {time.monotonic() - began:.0f} s")
         holder = lan.holder()
         node.ctl("settings", "set", "balancer.addresses", holder.address)

@@ -18,7 +18,7 @@ Request = collections.namedtuple("Request", "time path headers body")
 class Hooks:
     """Accepts any path. `refuses(request)` may return a status, and the request is then not recorded."""
 
-    def __init__(self, t, cert=None):
+    def __init__(self, t, cert=None, address="127.0.0.1"):
         self.requests, self.refuses, self.seen = [], lambda request: None, 0
         outer = self
 
@@ -37,8 +37,8 @@ class Hooks:
             def log_message(self, *args):
                 pass
 
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = f"{'https://localhost' if cert else 'http://127.0.0.1'}:{server.server_port}"
+        server = http.server.ThreadingHTTPServer((address, 0), Handler)
+        self.url = f"{'https://localhost' if cert else 'http://' + address}:{server.server_port}"
         if cert:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(*cert)

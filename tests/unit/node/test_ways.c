@@ -1,6 +1,7 @@
 /* How the load balancers are judged from the members' reports, and what follows from that. */
 #include "node/operations/balancers/decisions.h"
 #include "node/operations/balancers/inventory.h"
+#include "node/operations/balancers/outside.h"
 #include "node/operations/balancers/view.h"
 #include "protocol/admin/route_schema.h"
 
@@ -118,7 +119,8 @@ static void the_address_moves_only_for_a_gain(void **state)
                          is_strict_subset(of[1], of[0]) || is_strict_subset(of[2], of[0]));
         assert_int_equal(balancer_better(view, second) != NULL, is_strict_subset(of[2], of[1]));
         assert_int_equal(balancer_is_last(view, reports, holder), (of[1] & ~of[0]) && (of[2] & ~of[0]));
-        assert_int_equal(balancer_lacks_standby(view, holder), of[0] != 3 && of[1] == 3 && of[2] == 3);
+        assert_int_equal(strstr(balancer_address_fault(view, reports, holder, true), "no other") != NULL,
+                         of[0] != 3 && of[1] == 3 && of[2] == 3);
     }
 }
 
@@ -171,13 +173,14 @@ static void causes_are_told_apart(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        json_t *notices = json_array();
+        struct conditions found = {};
         on_nodes(0);
         set(rows[i][0], "%s", rows[i][1]);
         assert_judged("n2", "", rows[i][2], rows[i][3]);
-        balancers_notices(view, reports, notices);
-        assert_int_equal(json_array_size(notices), rows[i][3][0] && strcmp(rows[i][2], WAY_NOT_TESTED) != 0);
-        json_decref(notices);
+        ELEMENTS_EACH(b, view)
+            balancer_conditions(view, reports, b, &found);
+        assert_int_equal(found.n, rows[i][3][0] && strcmp(rows[i][2], WAY_NOT_TESTED) != 0);
+        conditions_close(&found);
     }
 }
 
@@ -209,6 +212,108 @@ static void a_draining_standby_defers_to_a_sound_one(void **state)
     assert_true(balancer_has_sound_standby(view, draining));
     assert_false(balancer_has_sound_standby(view, balancer_find(view, "n1")));
     assert_false(balancer_has_sound_standby(view, balancer_find(view, "n3")));
+}
+
+static void a_drained_node_may_stop_its_load_balancer(void **state)
+{
+    struct conditions found = {};
+    (void)state;
+    on_nodes(0);
+    set("123", "{'checkers': {'192.0.2.12': {'fresh': false}}}");
+    set("2", "{'listening': false}");
+    const json_t *drained = judged("n2", "");
+    balancer_conditions(view, reports, drained, &found);
+    assert_int_equal(found.n, 0);
+    assert_string_equal(balancer_address_fault(view, reports, drained, true), "");
+}
+
+static void one_node_has_the_shared_address(void **state)
+{
+#define HOLDS(value) "{'balancer': {'addresses': {'" SHARED "': {'holds': " #value "}}}}"
+    static const char *const rows[][4] = {
+        {"", "", "n1", ""},
+        {"", "", "n2", ""},
+        {"2", HOLDS(true), "n1", "so does another"},
+        {"2", HOLDS(true), "n3", ""},
+        {"3", "{'balancer': {'group': '198.51.100.10', 'addresses': {'" SHARED "': {'holds': true}}}}", "n1", ""},
+        {"1", HOLDS(false), "n2", "no node"},
+        {"1", "{'silent': true}", "n2", ""},
+        {"2", "{'checkers': {'192.0.2.12': {'fresh': false}}}", "n2", "is not running"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        on_nodes(0);
+        set(rows[i][0], "%s", rows[i][1]);
+        const json_t *b = judged(rows[i][2], "");
+        const char *fault = balancer_address_fault(view, reports, b, true);
+        if (rows[i][3][0] ? !strstr(fault, rows[i][3]) : fault[0])
+            fail_msg("row %zu: %s", i, fault);
+    }
+}
+
+static void a_port_is_blocked_only_if_it_is_open_elsewhere(void **state)
+{
+    (void)state;
+    for (unsigned broken = 0; broken < 1U << 2 * NODES; broken++) {
+        const unsigned everywhere = broken & broken >> 2 & broken >> 4;
+        on_nodes(broken);
+        for (unsigned i = 0; i < NODES; i++)
+            assert_int_equal(json_get_int(judged(names[i], ""), "blocked_port"),
+                             ((int[]){0, 993, 25, 993})[broken >> 2 * i & 3 & ~everywhere]);
+    }
+}
+
+static void a_node_that_is_cut_off_is_neither_holder_nor_witness(void **state)
+{
+    (void)state;
+    on_nodes(0);
+    set("12", "{'cut_off': '" OUTSIDE_IPV4 "'}");
+    assert_judged("n1", "", WAY_FAILS, "cannot reach the outside");
+    assert_judged("n3", "", WAY_NOT_TESTED, "no other node");
+    assert_ptr_equal(balancer_better(view, balancer_find(view, "n1")), balancer_find(view, "n3"));
+    assert_null(balancer_better(view, balancer_find(view, "n3")));
+}
+
+/* n1 has failed from 10 s to 20 s. */
+static void a_node_is_cut_off_only_while_another_is_not(void **state)
+{
+#define V4 "'" OUTSIDE_IPV4 "': 19000"
+#define V6 "'" OUTSIDE_IPV6 "': 19000"
+    static const struct {
+        const char *lacks, *own, *other;
+        bool is_cut_off, has_succeeded, was_cut_off, failed_once;
+    } rows[] = {
+        {OUTSIDE_IPV4, "{}", "{'outside': {" V4 "}}", .is_cut_off = true},
+        {OUTSIDE_IPV4, "{}", "{'outside': {}}", .is_cut_off = false}, /* a closed network */
+        {OUTSIDE_IPV4, "{}", "{}", .is_cut_off = false},              /* a peer of 0.8.0 */
+        {OUTSIDE_IPV4, "{}", "{'outside': {" V4 "}, 'silent': true}", .is_cut_off = false},
+        {OUTSIDE_IPV4, "{}", "{'outside': {" V4 "}, 'zone': 'b'}", .is_cut_off = false},
+        {OUTSIDE_IPV4, "{}", "{'outside': {" V4 "}, 'zone': 'b'}", .is_cut_off = true, .has_succeeded = true},
+        {OUTSIDE_IPV4, "{'balancer': {'group': '" SHARED "'}}",
+         "{'outside': {" V4 "}, 'zone': 'b', 'balancer': {'group': '" SHARED "'}}", .is_cut_off = true},
+        {OUTSIDE_IPV6, "{'outside': {" V4 "}}", "{'outside': {" V4 ", " V6 "}}", .is_cut_off = false},
+        {OUTSIDE_IPV6, "{'outside': {" V4 "}, 'balancer': {'group': '2001:db8::10'}}", "{'outside': {" V6 "}}",
+         .is_cut_off = true},
+        {OUTSIDE_IPV6, "{}", "{'outside': {" V6 "}}", .is_cut_off = true},
+        {"server", "{}", "{'outside': {" V4 ", 'server': 15000}}", .is_cut_off = true},
+        {"server", "{}", "{'outside': {" V4 ", 'server': 15000}}", .is_cut_off = false, .failed_once = true},
+        {"server", "{}", "{'outside': {'server': 15000}}", .is_cut_off = false},
+        {"server", "{}", "{'outside': {" V4 ", 'server': 9000}}", .is_cut_off = false},  /* it has been down since */
+        {"server", "{}", "{'outside': {" V4 ", 'server': 21000}}", .is_cut_off = false}, /* it has just returned */
+        {"server", "{}", "{'outside': {" V4 ", 'server': 21000}}", .is_cut_off = true, .was_cut_off = true},
+        {"server", "{}", "{'outside': {" V4 "}}", .is_cut_off = false, .was_cut_off = true},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct reaches found = {1, {{"", rows[i].failed_once ? 1 : 3, rows[i].has_succeeded, 10000, 20000}}};
+        (void)snprintf(found.list[0].name, sizeof found.list[0].name, "%s", rows[i].lacks);
+        nodes_make();
+        set("123", "{'zone': 'a'}");
+        set("1", "%s", rows[i].own);
+        set("2", "%s", rows[i].other);
+        if (!outside_judge(&found, reports, rows[i].was_cut_off ? rows[i].lacks : "")[0] == rows[i].is_cut_off)
+            fail_msg("row %zu", i);
+    }
 }
 
 static void separate_balancers_are_discovered(void **state)
@@ -245,6 +350,11 @@ int main(void)
         cmocka_unit_test(causes_are_told_apart),
         cmocka_unit_test(a_node_that_gets_all_clients_must_stay),
         cmocka_unit_test(a_draining_standby_defers_to_a_sound_one),
+        cmocka_unit_test(a_drained_node_may_stop_its_load_balancer),
+        cmocka_unit_test(one_node_has_the_shared_address),
+        cmocka_unit_test(a_port_is_blocked_only_if_it_is_open_elsewhere),
+        cmocka_unit_test(a_node_that_is_cut_off_is_neither_holder_nor_witness),
+        cmocka_unit_test(a_node_is_cut_off_only_while_another_is_not),
         cmocka_unit_test(separate_balancers_are_discovered),
     };
     return cmocka_run_group_tests(tests, NULL, clear);

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "node/core/runtime/reach.h"
 #include "node/transport/outbound/queue/deliver/refusal.h"
 #include "node/transport/outbound/queue/deliver/rejections.h"
 #include "node/transport/outbound/queue/deliver/route_check.h"
@@ -47,6 +48,7 @@ struct suspect {
     uint64_t settings;        /* checksum of the settings that the last test used */
     int64_t due_ms, pause_ms; /* steady */
     enum outage outage;
+    bool is_silent;      /* a smarthost that did not answer its last test */
     char text[TEXT_MAX]; /* "": not confirmed */
 };
 
@@ -175,6 +177,14 @@ static void direct_end(struct outages *o)
     o->turn = 0;
 }
 
+static void smarthost_note(const struct target *t, bool has_answered, int64_t began_ms)
+{
+    char name[TEXT_MAX];
+    (void)snprintf(name, sizeof name, "a connection to the smarthost %s:%u", t->route.host, t->route.port);
+    if (!attempt_is_for_old_server(t->attempt))
+        reach_note(name, has_answered, began_ms);
+}
+
 /* ---- what deliveries find ---- */
 
 void outages_connected(struct outages *o, const struct target *t)
@@ -184,6 +194,7 @@ void outages_connected(struct outages *o, const struct target *t)
         direct_end(o);
         return;
     }
+    smarthost_note(t, true, clock_steady_ms());
     struct suspect *s = relay_find(group_of(o, t), relay_key(&t->route, t->source));
     if (s)
         suspect_end(s);
@@ -313,6 +324,9 @@ static void relay_judge(struct suspect *s)
 {
     const struct route_check *c = s->check;
     const bool is_old = attempt_is_for_old_server(&c->attempt);
+    if (c->target.route.host && c->tried_ms)
+        smarthost_note(&c->target, c->answered, c->tried_ms);
+    s->is_silent = !is_old && c->tried_ms && !c->answered;
     if (c->passed || !c->target.route.host) {
         suspect_end(s);
         return;
@@ -384,7 +398,7 @@ static void publish(struct outages *o)
     pthread_mutex_lock(&o->lock);
     memset(o->texts, 0, sizeof o->texts);
     for (unsigned i = SUSPECTS; i-- > 0;)
-        if (o->suspects[i].text[0])
+        if (o->suspects[i].text[0] && !o->deliveries->ground->draining)
             memcpy(o->texts[o->suspects[i].outage], o->suspects[i].text, TEXT_MAX);
     if (o->deferred.n == SAMPLES && !o->texts[OUTAGE_LOGIN][0] && !o->texts[OUTAGE_SMARTHOST][0])
         snprintf(o->texts[OUTAGE_DEFERRED], TEXT_MAX,
@@ -405,8 +419,12 @@ void outages_tick(struct outages *o)
     if (o->has_few_accounts && stats.accounts >= SENDERS_MIN) /* the samples may all be of one sender */
         o->silent.n = o->deferred.n = 0;
     o->has_few_accounts = stats.accounts < SENDERS_MIN;
+    /* The node may have left outbound mail because of a silent smarthost, and returns when that answers. */
+    for (unsigned i = 0; g->draining && i < SUSPECTS; i++)
+        if (!o->suspects[i].is_silent)
+            suspect_end(&o->suspects[i]);
     if (g->draining)
-        outages_clear(o);
+        o->silent.n = o->deferred.n = 0;
     if (!o->delivered_ms)
         o->delivered_ms = ground_time_ms(g);
     samples_prune(&o->deferred, g->services->store);

@@ -34,7 +34,7 @@ static void host_connect(struct target *t)
     static const struct queue_conn_events events = {.ready = conn_ready, .failed = conn_failed};
     struct route_check *c = container_of(t, struct route_check, target);
     struct ground *g = c->attempt.ground;
-    c->deadline_ms = clock_steady_ms() + SESSION_MS;
+    c->tried_ms = clock_steady_ms();
     c->conn = queue_conn_new(&(struct queue_conn_config){.loop = &g->loop.uv,
                                                          .address = c->attempt.address,
                                                          .source = t->source,
@@ -89,7 +89,7 @@ struct route_check *route_check_new(struct deliveries *all, const char *destinat
 
 bool route_check_poll(struct route_check *c)
 {
-    if (c->conn && clock_steady_ms() >= c->deadline_ms)
+    if (c->conn && clock_steady_ms() - c->tried_ms >= SESSION_MS)
         queue_conn_cut(c->conn, ERR_TIMEOUT, "timed out");
     return c->done;
 }

@@ -11,12 +11,12 @@ struct route_check {
     struct target target; /* its route is valid at once */
     /* The result. */
     bool passed;
-    bool answered; /* some host did, if only with a refusal */
+    int64_t tried_ms; /* steady: when its last connection began; 0: it made none */
+    bool answered;    /* some host did, if only with a refusal */
     struct smtp_outcome failure;
     /* Private. */
     const struct pool *pool;
     struct queue_conn *conn;
-    int64_t deadline_ms; /* steady */
     bool done;
 };
 
