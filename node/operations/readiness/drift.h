@@ -13,6 +13,7 @@
 enum { DRIFT_CHANGE_MS = 30 * 60 * 1000 };
 
 struct node_config {
+    uint64_t member; /* 0: this node */
     const struct config *config;
     json_t *values;   /* config_describe */
     const char *file; /* what the node says about a maild.conf that is not in effect, or "" */

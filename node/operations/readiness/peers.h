@@ -1,31 +1,29 @@
-/* Exchanges configurations and test results between the members. They are kept in memory only.
- * Main thread. */
+/* The members' configurations and test results, which travel in their reports (replication/report.h). Main thread. */
 #ifndef NODE_READINESS_PEERS_H
 #define NODE_READINESS_PEERS_H
 
 #include "node/operations/readiness/drift.h"
-#include "node/core/runtime/services.h"
+#include "replication/report.h"
 
-struct readiness_peers;
+/* All zero at first. */
+struct readiness_peers {
+    struct node_configs all; /* also of members that are down */
+    unsigned fresh_n;        /* other members whose results are recent */
+    bool has_changed;        /* a configuration has, since the caller cleared this */
+    struct readiness_peer {
+        struct report_part config_part, tests_part;
+        json_t *message;
+        struct config *config;
+    } members[REPLICATION_MEMBERS_MAX + 1]; /* the first is this node */
+    int64_t change_until_ms;
+};
 
-struct readiness_peers *readiness_peers_new(struct services *s);
-void readiness_peers_free(struct readiness_peers **p); /* after the loop has ended */
-
-/* Reads the members' newest reports. */
-void readiness_peers_refresh(struct readiness_peers *p);
-
+void readiness_peers_close(struct readiness_peers *p);
 /* Copies this node's configuration; `config` is ignored. Call it first, and after each change. */
 void readiness_peers_config_set(struct readiness_peers *p, const struct node_config *own);
-/* A few times a second. */
-void readiness_peers_tell(struct readiness_peers *p, const struct test_results *own);
-
-/* The last known configurations, also of members that are down. Valid until the loop turns. Returns a number that changes when
- * they do. */
-uint64_t readiness_peers_configs(const struct readiness_peers *p, struct node_configs *all_r);
-/* The recent results of the other members. Returns their number. */
-unsigned readiness_peers_results(const struct readiness_peers *p,
-                                 struct test_results results_r[REPLICATION_MEMBERS_MAX]);
-/* Appends an offer for each other member that has ever sent something. */
-void readiness_peers_offers(const struct readiness_peers *p, struct offers *offers);
+/* Reads the newest reports. */
+void readiness_peers_refresh(struct readiness_peers *p, struct replication *r);
+/* Puts this node's configuration and results into its report. */
+void readiness_peers_tell(struct readiness_peers *p, struct replication *r, const struct test_results *own);
 
 #endif

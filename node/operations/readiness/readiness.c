@@ -44,14 +44,13 @@ struct test_state {
 
 struct readiness {
     struct readiness_host host;
-    struct readiness_peers *peers;
+    struct readiness_peers peers;
     struct self_test *self_test;
     struct dependencies dependencies;
     struct config_file file;
     struct conditions notices; /* of the last poll */
     int64_t notices_due_ms;
 
-    uint64_t compared;      /* the generation of configurations that these two are from */
     struct buf differences; /* drift_describe */
     json_t *limits;
     int64_t differs_ms; /* drift_has_lasted */
@@ -77,7 +76,7 @@ static void config_publish(struct readiness *r)
                                     .file = r->file.text,
                                     .file_code = r->file.code,
                                     .sni_names = sni_names(r->host.tls)};
-    readiness_peers_config_set(r->peers, &own);
+    readiness_peers_config_set(&r->peers, &own);
     json_decref(own.sni_names);
     r->sni_ms = 0;
 }
@@ -97,6 +96,7 @@ static void notices_add(struct readiness *r, struct conditions *out)
 
 static void configs_compare(struct readiness *r, const struct node_configs *all)
 {
+    r->peers.has_changed = false;
     r->sni_ms = 0;
     buf_clear(&r->differences);
     drift_describe(all, &r->differences);
@@ -121,14 +121,12 @@ const char *readiness_reloaded(struct readiness *r, const struct config *fresh, 
 
 void readiness_notices(const struct readiness *r, struct conditions *out)
 {
-    struct node_configs all;
-    readiness_peers_configs(r->peers, &all);
-    drift_notices(&all, out);
+    drift_notices(&r->peers.all, out);
 }
 
 void readiness_configs(const struct readiness *r, struct node_configs *all_r)
 {
-    readiness_peers_configs(r->peers, all_r);
+    *all_r = r->peers.all;
 }
 
 /* ---- tests ---- */
@@ -340,18 +338,19 @@ static void duty_follow(struct readiness *r, enum duty d, uint32_t reasons, uint
 }
 
 /* Completes this node's results, tells them, and follows the decision for the duties that it is configured for. */
-static void decide(struct readiness *r, struct test_results *own, uint32_t failing, uint32_t peers_fail,
-                   bool is_balanced)
+static void decide(struct readiness *r, struct test_results *own, uint32_t failing, uint32_t peers_fail)
 {
+    const struct node_configs *all = &r->peers.all;
     const unsigned offered = duties_configured(r->host.config);
     struct replication *replication = r->host.services->replication;
     struct replication_health h;
     replication_health(replication, &h);
     const uint32_t relapsed = test_backoff_apply(&r->backoff, failing, peers_fail, clock_steady_ms(), own);
-    readiness_peers_tell(r->peers, own);
-    struct offers offers = {.n = 1, .list = {test_results_offer(own, 0)}};
-    readiness_peers_offers(r->peers, &offers);
-    tests_mark_inconclusive(&offers, is_balanced);
+    readiness_peers_tell(&r->peers, replication, own);
+    struct offers offers = {.n = all->n};
+    for (unsigned i = 0; i < all->n; i++)
+        offers.list[i] = test_results_offer(&all->nodes[i].results, all->nodes[i].member);
+    tests_mark_inconclusive(&offers, all->is_balanced);
     if (memcmp(offers.list, r->offers.list, sizeof offers.list) != 0)
         replication_offers_set(replication, &offers);
     r->offers = offers;
@@ -400,8 +399,7 @@ static void shared_address_watch(struct readiness *r, const struct node_configs 
 void readiness_tick(struct readiness *r, unsigned serves, const struct condition_set *has, struct conditions *problems)
 {
     const struct config *c = r->host.config;
-    struct node_configs all;
-    struct test_results peers[REPLICATION_MEMBERS_MAX];
+    struct node_configs *all = &r->peers.all;
     struct balancer_list checkers;
     proxy_watch_balancers(listeners_proxy_watch(r->host.listeners), &checkers);
     struct test_results own = {.serves = serves & duties_configured(c),
@@ -412,39 +410,33 @@ void readiness_tick(struct readiness *r, unsigned serves, const struct condition
     if (config_file_poll(&r->file))
         config_publish(r);
     notices_add(r, problems);
-    readiness_peers_refresh(r->peers);
-    uint64_t generation = readiness_peers_configs(r->peers, &all);
-    if (all.n == 0)
+    readiness_peers_refresh(&r->peers, r->host.services->replication);
+    if (all->n == 0)
         return;
-    if (generation != r->compared)
-        configs_compare(r, &all);
-    r->compared = generation;
-    all.is_balanced = drift_is_balanced(&all, &checkers);
+    if (r->peers.has_changed)
+        configs_compare(r, all);
+    all->is_balanced = drift_is_balanced(all, &checkers);
 
-    unsigned n = readiness_peers_results(r->peers, peers);
     uint32_t doubted = 0, peers_serve = 0;
-    for (unsigned i = 0; i < n; i++) {
-        doubted |= peers[i].failed[DUTY_READ] | peers[i].failed[DUTY_WRITE] | peers[i].failed[DUTY_OUTBOUND];
-        peers_serve |= peers[i].serves;
-        r->dependencies.account = peers[i].account ? peers[i].account : r->dependencies.account;
+    for (unsigned i = 1; i < all->n; i++) {
+        const struct test_results *peer = &all->nodes[i].results;
+        doubted |= peer->failed[DUTY_READ] | peer->failed[DUTY_WRITE] | peer->failed[DUTY_OUTBOUND];
+        peers_serve |= peer->serves;
+        r->dependencies.account = peer->account ? peer->account : r->dependencies.account;
     }
-    self_test_tick(r->self_test, &all, all.n > 1 && !listeners_are_full(r->host.listeners) ? own.serves : 0);
+    self_test_tick(r->self_test, all, all->n > 1 && !listeners_are_full(r->host.listeners) ? own.serves : 0);
     for (unsigned test = TEST_PARSER; GRADE_TESTS >> test; test++)
-        test_run(r, &all, (enum test)test, doubted >> test & 1, &own);
-    decide(r, &own, failing_tests(r, &own, peers_serve), doubted, all.is_balanced);
+        test_run(r, all, (enum test)test, doubted >> test & 1, &own);
+    decide(r, &own, failing_tests(r, &own, peers_serve), doubted);
     problems_add(r, problems);
-    shared_address_watch(r, &all, &checkers, problems);
+    shared_address_watch(r, all, &checkers, problems);
 }
 
 bool readiness_has_compared(struct readiness *r, unsigned voters_reachable)
 {
-    struct test_results peers[REPLICATION_MEMBERS_MAX];
-    struct node_configs all;
-    readiness_peers_configs(r->peers, &all);
     if (!r->wait_until_ms)
         r->wait_until_ms = clock_steady_ms() + COMPARE_MS;
-    return (all.n >= voters_reachable && readiness_peers_results(r->peers, peers) + 1 >= voters_reachable) ||
-           clock_steady_ms() >= r->wait_until_ms;
+    return r->peers.fresh_n + 1 >= voters_reachable || clock_steady_ms() >= r->wait_until_ms;
 }
 
 const char *readiness_why_not(const struct readiness *r, enum duty d)
@@ -458,7 +450,6 @@ struct readiness *readiness_new(const struct readiness_host *host)
 {
     struct readiness *r = mem_zalloc(sizeof *r);
     r->host = *host;
-    r->peers = readiness_peers_new(host->services);
     r->self_test = self_test_new(host->services, host->config, &host->loop->uv);
     r->dependencies =
         (struct dependencies){.services = host->services, .config = host->config, .loop = &host->loop->uv};
@@ -478,7 +469,7 @@ void readiness_free(struct readiness **r)
 {
     if (!*r)
         return;
-    readiness_peers_free(&(*r)->peers);
+    readiness_peers_close(&(*r)->peers);
     config_file_close(&(*r)->file);
     buf_close(&(*r)->differences);
     json_decref((*r)->limits);

@@ -238,7 +238,7 @@ static void differences_follow_the_declarations(void **state)
         {{"[limits]\nconnections = 5000\n", "", ""}, "", "connections is 5000 (20000 on n3)", "", "50"},
         {{"[limits]\nconnections = 1\n", "", ""},
          "",
-         "of n1 differs",
+         "n1: its maild.conf differs",
          "connections is 1, but most nodes have 20000",
          "50"},
         {{"[node]\nclients = no\n[limits]\nconnections = 1\n", IMAPS, IMAPS}, "", "", "", "50"},
@@ -251,7 +251,11 @@ static void differences_follow_the_declarations(void **state)
          "",
          "50"},
         {{"[node]\nclients = no\n", "", MILTERS("unix:/a")}, "", "n2: mail that it receives skips a filter", "", "50"},
-        {{SMTP, SMTP, ""}, "", "n3 differs from that of most nodes: [listener smtp] protocol is not set", "", "50"},
+        {{SMTP, SMTP, ""},
+         "",
+         "n3: its maild.conf differs from that of most nodes: [listener smtp] protocol is not set",
+         "",
+         "50"},
         {{SMTP OTHER_PROXY, SMTP PROXY, SMTP PROXY}, "", "proxy_trusted is not as on n3", "", "50"},
     };
     (void)state;
@@ -419,7 +423,7 @@ static void a_reload_says_what_is_not_in_effect(void **state)
     config_file_reloaded(&file, fresh, false);
     assert_says(file.text, "the last reload failed");
     config_file_reloaded(&file, NULL, false);
-    assert_string_equal(file.code, "config-invalid");
+    assert_int_equal(file.code, CONDITION_CONFIG_INVALID);
     config_file_reloaded(&file, running, true);
     assert_says(file.text, "");
     config_file_close(&file);
