@@ -142,9 +142,7 @@ static int pairing_run(struct background_job *job)
 static int alerts_run(struct background_job *job)
 {
     struct node *n = job->state;
-    const struct alerts_node node = {n->draining, n->stopping, probe_sees_service(n->probe), n->health.not_ready,
-                                     n->health.not_read_ready};
-    alerts_tick(n->alerts, &node, &job->conditions);
+    alerts_tick(n->alerts, n->draining, n->stopping, &job->conditions);
     n->any_probe_passes = alerts_probe_passes(n->alerts);
     return 0;
 }

@@ -10,8 +10,8 @@
 #include "node/frontend/listener/capacity.h"
 #include "node/operations/maintenance/check.h"
 #include "node/operations/maintenance/janitor.h"
-#include "node/operations/monitor/disk_watch.h"
 #include "node/operations/monitor/job_report.h"
+#include "node/operations/monitor/probe.h"
 #include "node/mailbox/objectstore/monitor.h"
 #include "node/transport/outbound/queue/queue.h"
 #include "node/transport/relay/relay.h"
@@ -88,6 +88,10 @@ void node_problems_report(struct node *n, const struct replication_now *now)
         condition_add(&found, CONDITION_UPGRADE_WAITING, "%s", n->gate.waits);
     else
         conditions_find_all(n, now, &found);
+    condition_add(&found, CONDITION_NOT_READY, "%s", n->health.not_ready ? n->health.not_ready : "");
+    condition_add(&found, CONDITION_NOT_READ_READY, "%s", n->health.not_read_ready ? n->health.not_read_ready : "");
+    if (probe_sees_service(n->probe))
+        condition_add(&found, CONDITION_PROBE_PASSES, "mail works");
     n->has = conditions_set(&found);
     replication_report(n->services.replication, &found);
 }

@@ -11,7 +11,7 @@
 #include "node/frontend/http/health.h"
 #include "node/frontend/jmap/jmap.h"
 #include "node/frontend/listener/listener.h"
-#include "node/operations/monitor/disk_watch.h"
+#include "node/operations/monitor/disk_usage.h"
 #include "node/node.h"
 #include "node/pairing/move/queue.h"
 #include "node/pairing/ownership/watch.h"

@@ -7,7 +7,6 @@
 #include "node/core/cluster/notices.h"
 #include "node/core/cluster/upgrade.h"
 #include "node/core/cluster/zones.h"
-#include "node/operations/monitor/alerts.h"
 #include "node/operations/monitor/probe.h"
 #include "node/operations/readiness/readiness.h"
 #include "node/transfer/backup/encryption.h"
@@ -132,9 +131,6 @@ static void status_got(struct task *t)
     readiness_notices(c->host->readiness, &c->conditions);
     plain_backups_conditions(c->host->services, &c->conditions);
     json_t *data = status_json(c, true), *notices = notices_json(&c->conditions);
-    json_t *others = alerts_notices(c->host->alerts);
-    json_array_extend(notices, others);
-    json_decref(others);
     for (size_t i = 0; i < json_array_size(notices); i++)
         admin_note(data, json_sprintf("Notice: %s", json_get_text(json_array_get(notices, i), "text")));
     json_object_set_new(data, "notices", notices);

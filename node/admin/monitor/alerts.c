@@ -3,7 +3,6 @@
 
 #include "base/json.h"
 #include "node/admin/steps.h"
-#include "node/operations/monitor/alert_format.h"
 #include "node/operations/monitor/alert_problems.h"
 #include "node/operations/monitor/probe.h"
 #include "protocol/admin/duration.h"
@@ -72,10 +71,7 @@ static void trial_done(void *arg, const char *error)
     json_object_update_new(trial->row, json_pack("{s:s, s:o?}", "result", error ? "failed" : "accepted", "error",
                                                  error ? alert_line(error) : NULL));
     t->failed += error != NULL;
-    if (!error || trial->is_unused)
-        alert_outbox_proven(t->outbox, trial->channel);
-    else if (!t->outbox->closed)
-        alert_outbox_test_failed(t->outbox, trial->channel, error);
+    alert_outbox_tested(t->outbox, trial->channel, trial->is_unused ? NULL : error);
     if (--t->pending == 0)
         admin_wake(t->call);
 }
@@ -90,8 +86,8 @@ ADMIN_COROUTINE(alert_test)
     json_t *n = admin_own(c, alert_test_notification(config->name, admin_now_ms(c), o->cluster, config->hostname));
     for (unsigned i = 0; i < o->channels.n; i++) {
         const struct alert_channel *channel = &o->channels.list[i];
-        struct trial *trial = trial_new(&t, channel->id, channel->name, alert_channel_kind_name(channel->kind));
-        alert_send(&o->sender, channel, n, false, trial_done, trial);
+        struct trial *trial = trial_new(&t, channel->id, channel->name, alert_channel_kinds[channel->kind]);
+        alert_outbox_test(o, channel, n, trial_done, trial);
     }
     char id[ALERT_CHANNEL_ID_SIZE];
     if (probe_heartbeat_id(c->host->probe, id, sizeof id)) {
@@ -114,10 +110,17 @@ ADMIN_COROUTINE(alert_silence_set)
     int64_t ms;
     if (duration_parse(slice_str(admin_arg_string(&c->request, "duration")), SILENCE_MAX_MS, &ms) != 0) {
         admin_fail(c, ERR_INVALID, NULL, "expected a duration of up to 7d, such as 30m or 2h, or 0 to end the silence");
-    } else if (outbox_get(c)) {
-        int64_t until = alerts_silence(c->host->alerts, ms, json_get_bool(c->request.args, "all"));
-        admin_ok(c, json_pack("{s:o?}", "silenced_until_ms", until ? json_integer(until) : NULL));
+        return;
     }
+    struct alert_outbox *o = outbox_get(c);
+    if (!o)
+        return;
+    const json_int_t now = replication_clock_ms(o->services->replication), until = ms ? now + ms : 0;
+    const bool all = json_get_bool(c->request.args, "all");
+    alert_ledger_put(&o->ledger, json_pack("{s:I, s:I, s:b}", "from_ms", now, "until_ms", until, "all", all),
+                     "silence");
+    o->changed(o);
+    admin_ok(c, json_pack("{s:o?}", "silenced_until_ms", until ? json_integer(until) : NULL));
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -1,12 +1,14 @@
 #include "node/core/cluster/problems.h"
 
 #include "base/json_string.h"
+#include "node/core/backup/age.h"
 #include "node/core/cluster/redundancy.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/cluster/srs_setting.h"
 #include "node/core/cluster/zones.h"
 #include "node/core/crash/report.h"
 #include "node/core/settings/journal.h"
+#include "node/core/settings/settings.h"
 #include "protocol/admin/text.h"
 #include "store/forwards.h"
 #include "store/queue.h"
@@ -23,6 +25,16 @@ enum { FORWARD_STEPS = 20000 /* a few milliseconds */ };
 bool problems_member_answers(const struct member_status *m)
 {
     return m->self || (m->reachable && !condition_set_has(&m->has, CONDITION_NO_ANSWER));
+}
+
+static bool works(const struct member_status *m)
+{
+    return (m->role == 0 || m->role == 1) && (m->self || m->reachable);
+}
+
+bool problems_member_may_serve(const struct member_status *m)
+{
+    return works(m) && !m->limits.no_clients;
 }
 
 const char *problems_member_state(const struct member_status *m)
@@ -61,26 +73,58 @@ static void places_judge(const struct replication_status *s, struct conditions *
     }
 }
 
-static void duties_judge(const struct replication_status *s, struct conditions *out)
+static const struct condition *condition_of(const struct replication_status *s, const struct member_status *m,
+                                            enum condition_code code)
 {
-    unsigned servers = 0, senders = 0, drained_servers = 0, drained_senders = 0;
-    bool is_reported = false;
-    if (s->leader == 0 || voters_in(s, s->n, NULL) == 0)
+    CONDITIONS_EACH(c, s->conditions)
+        if (c->code == code && strcmp(c->subject, m->name) == 0)
+            return c;
+    return NULL;
+}
+
+void problems_find_unserved(const struct replication_status *s, int64_t before_ms)
+{
+    enum { REASONS_MAX = 3 };
+    char reasons[400] = "";
+    unsigned servers = 0, unready = 0, drained = 0;
+    bool reads = false;
+    if (s->leader == 0 || voters_in(s, s->n, NULL) == 0 || conditions_find(s->conditions, CONDITION_NO_NODE_SERVES))
         return;
     for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
-        bool works = (m->role == 0 || m->role == 1) && (m->self || m->reachable);
-        bool is_drained = condition_set_has(&m->has, CONDITION_DRAINING);
-        servers += works && !m->limits.no_clients;
-        senders += works && !m->limits.no_deliveries;
-        drained_servers += works && !m->limits.no_clients && is_drained;
-        drained_senders += works && !m->limits.no_deliveries && is_drained;
-        is_reported = is_reported || condition_set_has(&m->has, CONDITION_NO_NODE_SERVES); /* after alert.delay_s */
+        servers += problems_member_may_serve(m);
+        if (!problems_member_may_serve(m) || !problems_member_answers(m))
+            continue;
+        const struct condition *why = condition_of(s, m, CONDITION_NOT_READY);
+        const bool is_drained = condition_set_has(&m->has, CONDITION_DRAINING);
+        const size_t at = strlen(reasons);
+        if (!is_drained && (!why || why->since_ms > before_ms))
+            return;
+        drained += is_drained;
+        reads |= !is_drained && !condition_of(s, m, CONDITION_NOT_READ_READY);
+        if (unready++ < REASONS_MAX)
+            snprintf(reasons + at, sizeof reasons - at, " On %.30s: %.80s.", m->name, why ? why->detail : m->state);
     }
-    if (servers == 0 || (drained_servers == servers && !is_reported))
-        condition_add_for(out, CONDITION_NO_NODE_SERVES, "cluster",
+    if (drained == servers)
+        condition_add_for(s->conditions, CONDITION_NO_NODE_SERVES, "cluster",
                           "no client is served, because every reachable node %s",
                           servers ? "that serves clients is drained" : "has clients = no");
-    if (senders == 0 || (drained_senders == senders && drained_servers < servers))
+    else if (unready > 0)
+        condition_add_for(s->conditions, CONDITION_NO_NODE_SERVES, "cluster", "no node %s:%s",
+                          reads ? "accepts new mail" : "serves clients", reasons);
+}
+
+/* If all that serve clients are drained too, no-node-serves says enough. */
+static void senders_judge(const struct replication_status *s, struct conditions *out)
+{
+    unsigned senders = 0, drained = 0;
+    bool any_serves = false;
+    for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
+        const bool is_drained = condition_set_has(&m->has, CONDITION_DRAINING);
+        senders += works(m) && !m->limits.no_deliveries;
+        drained += works(m) && !m->limits.no_deliveries && is_drained;
+        any_serves |= problems_member_may_serve(m) && !is_drained;
+    }
+    if (s->leader != 0 && voters_in(s, s->n, NULL) > 0 && drained == senders && (senders == 0 || any_serves))
         condition_add_for(out, CONDITION_NO_NODE_SENDS, "cluster",
                           "outbound mail waits, because every reachable node %s",
                           senders ? "that sends is drained" : "has deliveries = 0");
@@ -130,7 +174,7 @@ static void limit_judge(const struct replication_status *s, const struct limit *
 void problems_judge(const struct replication_status *s, struct conditions *out)
 {
     places_judge(s, out);
-    duties_judge(s, out);
+    senders_judge(s, out);
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++)
         limit_judge(s, &limits[i], out);
 }
@@ -226,6 +270,7 @@ void problems_find(const struct replication_status *s, struct services *services
     struct replication *r = services->replication;
     struct replication_now now;
     struct store_view *v;
+    bool wants_backup = false;
     replication_now(r, &now);
     if (now.others_full)
         condition_add_for(out, CONDITION_CLUSTER_DISK_FULL, "cluster",
@@ -233,12 +278,17 @@ void problems_find(const struct replication_status *s, struct services *services
     zones_problems_find(r, out);
     problems_judge(s, out);
     if (store_view_open(services->store, &v) == 0) {
+        problems_find_unserved(s, replication_clock_ms(r) -
+                                      (int64_t)setting_number(v, SETTING_ALERT_DELAY_S, INT32_MAX) * 1000);
+        wants_backup = setting_number(v, SETTING_ALERT_NO_BACKUP_S, INT32_MAX) > 0;
         unrenewed(s, v, replication_time_ms(r), out);
         redundancy_problems_find(s, r, v, out);
         undeliverable(v, out);
         forwards(r, v, out);
         store_view_close(&v);
     }
+    if (wants_backup && backup_is_missing(services))
+        condition_add_for(out, CONDITION_NO_BACKUP, "cluster", "the cluster has mail, but no backup");
     crashes(services->store, out);
 }
 
@@ -297,17 +347,4 @@ json_t *problem_subjects(const struct conditions *all, const struct condition *c
     }
     json_decref(seen);
     return subjects;
-}
-
-bool problem_explain(const struct condition *c, bool led, struct problem_advice *a_r)
-{
-    const struct condition_kind k = kind_of(c, led);
-    *a_r = (struct problem_advice){.command = k.command ? k.command : "",
-                                   .fix = k.fix ? k.fix : "",
-                                   .runbook = k.runbook,
-                                   .grave = k.severity == SEVERITY_CRITICAL};
-    snprintf(a_r->title, sizeof a_r->title, "%s%s %s", c->subject, k.is_public ? ":" : "",
-             k.is_public ? c->detail : k.says);
-    snprintf(a_r->advice, sizeof a_r->advice, "%s", k.advice ? k.advice : "");
-    return problem_is_shown(c);
 }

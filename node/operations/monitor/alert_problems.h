@@ -1,29 +1,33 @@
-/* Turns the cluster's problems (node/core/cluster/problems.h) into the conditions of alert_incidents.h. Pure. */
+/* What to alert about: turns conditions into the problems of alert_incidents.h, by the table of conditions. Pure, except for the
+ * file DIR/node/alive. */
 #ifndef NODE_MONITOR_ALERT_PROBLEMS_H
 #define NODE_MONITOR_ALERT_PROBLEMS_H
 
 #include "node/core/cluster/problems.h"
 #include "node/operations/monitor/alert_incidents.h"
 
-struct alert_problems {
-    const struct replication_status *status;
-    const struct alert_ledger *ledger;
-    struct alert_observation *observation; /* `quorum` and `node` are read; `problems` and `away` are added to */
-    bool probe_passes;                     /* on any node: a failing probe is grave only if mail works for none */
-};
-
-/* Adds the loss of the quorum, drained nodes, and that no node serves. */
-void alert_problems_begin(struct alert_problems *p);
-/* Afterwards, for each condition. */
-void alert_problems_add(struct alert_problems *p, const struct condition *c);
-
-void alert_problems_add_no_backup(struct alert_problems *p);
-
-enum { ALERT_UNSERVED_SIZE = 400 };
-/* Whether there is a quorum, and yet no node that is meant to serve clients is ready. The text is that of the problem. */
-bool alert_no_node_serves(const struct alert_problems *p, char text_r[ALERT_UNSERVED_SIZE]);
-bool alert_member_is_away(const struct member_status *m);
+/* Replaces o->problems: all warnings and critical conditions, a missing backup, the loss of the quorum, and drained nodes. */
+void alert_problems_find(struct alert_observation *o, const struct alert_ledger *l);
 /* A new string: valid UTF-8 without control characters, whatever the text. */
 json_t *alert_line(const char *text);
+
+/* A total outage is a period in which no node ran, so that no alert could leave. Each node knows its own last absence from
+ * DIR/node/alive, which has one line: the version (1), a time in ms, and `running` or `stopped`. The outage is what the absences of a
+ * quorum have in common. */
+struct alert_alive {
+    int64_t clock_ms; /* when the node last could send alerts; 0: never */
+    bool stopped;     /* it then shut down in order */
+};
+
+/* All zero if the file is missing or damaged. */
+struct alert_alive alert_alive_read(const char *data_dir);
+/* Overwrites the file in place without waiting for the disk, and ignores errors. Any thread. */
+void alert_alive_write(const char *data_dir, struct alert_alive alive);
+
+/* answers: of all nodes that can be reached, at least a quorum. Each has "node", and may have "absence": {from_ms, to_ms, back_ms,
+ * silenced_until_ms, stopped, rebooted}, where back_ms is when it had a quorum again. crashes: from crash_report.
+ * Returns the new record of the incident, or NULL if there was no outage or the ledger has it. */
+json_t *alert_outage_find(json_t *const *answers, unsigned n, const json_t *crashes, const struct alert_ledger *l,
+                          const struct alert_observation *o);
 
 #endif

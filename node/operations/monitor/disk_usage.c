@@ -1,11 +1,12 @@
 #include "node/operations/monitor/disk_usage.h"
 
 #include "base/clock.h"
-#include "node/operations/monitor/disk_watch.h"
+#include "base/numbers.h"
 #include "node/mailbox/objectstore/monitor.h"
 #include "node/core/runtime/compute.h"
 #include "node/core/runtime/disk_space.h"
 #include "node/core/runtime/metrics.h"
+#include "replication/condition.h"
 #include "store/body_sample.h"
 
 #include <dirent.h>
@@ -17,14 +18,15 @@
 #include <unistd.h>
 
 enum { STEP_ACCOUNTS = 1000, TOP_ACCOUNTS = 10, SAMPLE_ROWS = 1 << 16, SAMPLE_MS = 1000 };
-
-struct account_size {
-    uint64_t id, bytes; /* with retained mail */
-};
+enum { HOUR_MS = 3600 * 1000, SAMPLES_MIN = 6, DAYS_AHEAD = 3 };
+constexpr double HORIZON_MS = 100LL * 365 * 24 * HOUR_MS;
 
 struct sizes {
-    struct buf accounts; /* struct account_size, by id */
-    int64_t time_ms;     /* steady; 0: not taken yet */
+    struct account_size {
+        uint64_t id, bytes; /* with retained mail */
+    } * list;               /* by id */
+    size_t n, capacity;
+    int64_t time_ms; /* steady; 0: not taken yet */
 };
 
 struct disk_usage {
@@ -48,6 +50,70 @@ struct survey {
     struct body_sample sample;
 };
 
+/* ---- early warnings ---- */
+
+static void trend_add(struct disk_trend *t, int64_t now_ms, uint64_t free)
+{
+    t->free = free;
+    if (now_ms >= t->due_ms) {
+        t->hourly[t->samples++ % DISK_WATCH_HOURS] = free;
+        t->due_ms = now_ms + HOUR_MS;
+    }
+}
+
+/* Since the oldest sample. A whole day evens out office hours and nightly backups. */
+static uint64_t trend_loss(const struct disk_trend *t)
+{
+    const uint64_t oldest = t->hourly[t->samples < DISK_WATCH_HOURS ? 0 : t->samples % DISK_WATCH_HOURS];
+    return oldest > t->free ? oldest - t->free : 0;
+}
+
+/* Without any space, the problem is disk-full. */
+static bool trend_is_steep(const struct disk_trend *t)
+{
+    return t->samples >= SAMPLES_MIN && t->free > 0 && trend_loss(t) > t->free / DAYS_AHEAD;
+}
+
+static int64_t trend_left_ms(const struct disk_trend *t, int64_t now_ms)
+{
+    if (t->samples < 2 || trend_loss(t) == 0)
+        return INT64_MAX;
+    const int64_t hours = t->samples < DISK_WATCH_HOURS ? t->samples : DISK_WATCH_HOURS;
+    const double left_ms = (double)(now_ms - t->due_ms + hours * HOUR_MS) * (double)t->free / (double)trend_loss(t);
+    return left_ms < HORIZON_MS ? (int64_t)left_ms : INT64_MAX;
+}
+
+void disk_watch_tick(struct disk_watch *w, int64_t now_ms, uint64_t corrupt, uint64_t free_bytes,
+                     struct conditions *out)
+{
+    if (corrupt > w->corrupt)
+        w->corrupt_until_ms = now_ms + HOUR_MS;
+    w->corrupt = corrupt;
+    if (now_ms < w->corrupt_until_ms)
+        condition_add(out, CONDITION_DISK_CORRUPT,
+                      "it has read corrupt data from its disk in the last hour: check the disk");
+
+    trend_add(&w->bytes, now_ms, free_bytes);
+    if (trend_is_steep(&w->bytes))
+        condition_add(out, CONDITION_DISK_FILLING,
+                      "its disk will be full within %d days: free up space, or enlarge the disk", DAYS_AHEAD);
+    else if (trend_is_steep(&w->inodes))
+        condition_add(out, CONDITION_DISK_FILLING,
+                      "its disk will be out of inodes within %d days: remove unrelated files, or enlarge the disk",
+                      DAYS_AHEAD);
+}
+
+void disk_watch_inodes(struct disk_watch *w, int64_t now_ms, uint64_t free_inodes)
+{
+    if (free_inodes != UINT64_MAX)
+        trend_add(&w->inodes, now_ms, free_inodes);
+}
+
+int64_t disk_watch_full_in_ms(const struct disk_watch *w, int64_t now_ms)
+{
+    return i64_min(trend_left_ms(&w->bytes, now_ms), trend_left_ms(&w->inodes, now_ms));
+}
+
 /* ---- accounts ---- */
 
 /* False: they were the last. */
@@ -57,32 +123,23 @@ static bool accounts_step(struct survey *s, struct store_view *v)
     for (unsigned i = 0; i < STEP_ACCOUNTS && (s->account = store_account_next(v, s->account)) != 0; i++) {
         if (store_account_get(v, s->account, &a) != 0)
             continue;
-        const struct account_size size = {a.id, a.used_bytes + a.kept_bytes};
-        buf_append(&s->now.accounts, &size, sizeof size);
-        s->mail_bytes += size.bytes;
+        ARRAY_GROW(s->now.list, s->now.n, s->now.capacity, STEP_ACCOUNTS);
+        s->now.list[s->now.n++] = (struct account_size){a.id, a.used_bytes + a.kept_bytes};
+        s->mail_bytes += a.used_bytes + a.kept_bytes;
         s->retained_bytes += a.kept_bytes;
     }
     return s->account != 0;
 }
 
-/* Consumes the accounts before that id. */
-static uint64_t size_find(struct slice *accounts, uint64_t id)
-{
-    for (struct account_size size; accounts->n; *accounts = slice_from(*accounts, sizeof size)) {
-        memcpy(&size, accounts->p, sizeof size);
-        if (size.id >= id)
-            return size.id == id ? size.bytes : 0;
-    }
-    return 0;
-}
-
 static json_t *fastest_accounts(const struct sizes *before, const struct sizes *now, struct store_view *v)
 {
-    struct account_size size, top[TOP_ACCOUNTS + 1] = {{0}}; /* their growth, the largest first */
-    struct slice earlier = buf_slice(&before->accounts);
-    for (struct slice s = buf_slice(&now->accounts); before->time_ms && s.n; s = slice_from(s, sizeof size)) {
-        memcpy(&size, s.p, sizeof size);
-        const uint64_t was = size_find(&earlier, size.id), growth = size.bytes > was ? size.bytes - was : 0;
+    struct account_size top[TOP_ACCOUNTS + 1] = {}; /* their growth, the largest first */
+    for (size_t i = 0, k = 0; before->time_ms && i < now->n; i++) {
+        const struct account_size size = now->list[i];
+        while (k < before->n && before->list[k].id < size.id)
+            k++;
+        const uint64_t was = k < before->n && before->list[k].id == size.id ? before->list[k].bytes : 0;
+        const uint64_t growth = size.bytes > was ? size.bytes - was : 0;
         unsigned rank = TOP_ACCOUNTS;
         for (; rank > 0 && top[rank - 1].bytes < growth; rank--)
             top[rank] = top[rank - 1];
@@ -215,7 +272,7 @@ static void survey_done(struct task *t)
         background_finish(s->usage->run, s->status);
     free(text);
     json_decref(s->answer);
-    buf_close(&s->now.accounts);
+    mem_free(s->now.list);
     mem_free(s);
 }
 
@@ -268,8 +325,8 @@ struct disk_usage *disk_usage_new(struct services *s, struct questions *q, struc
 void disk_usage_free(struct disk_usage **u)
 {
     if (*u) {
-        buf_close(&(*u)->older.accounts);
-        buf_close(&(*u)->newer.accounts);
+        mem_free((*u)->older.list);
+        mem_free((*u)->newer.list);
     }
     mem_free(*u);
     *u = NULL;

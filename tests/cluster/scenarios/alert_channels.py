@@ -21,16 +21,21 @@ def test(w, code):
     return {c["name"]: c["error"] for c in json.loads(r.stdout)["channels"]}
 
 
-def notice(w):
-    return "".join(n["text"] for n in w.cluster.status()["notices"] if n["code"] == "no-outside-alerts")
+def wait_notice(w, part):
+    """part: None waits until there is none."""
+    def notice():
+        return "".join(n["text"] for n in w.cluster.status()["notices"] if n["code"] == "no-outside-alerts")
+    wait_for(lambda: part in notice() if part else not notice(), 30, lambda: f"the notice is {notice()!r}, not {part!r}")
 
 
 def mail(w):
     boss = w.domain("a.example")
     sign(w, "a.example")
-    check("nobody" in notice(w) and w.ctl("alert", "test", ok=False).returncode, "a test passes without a channel")
+    wait_notice(w, "nobody")
+    check(w.ctl("alert", "test", ok=False).returncode, "a test passes without a channel")
     w.set("postmaster", boss)
-    check(test(w, 0) == {boss: None} and "only to local" in notice(w), "the postmaster is not the default")
+    check(test(w, 0) == {boss: None}, "the postmaster is not the default")
+    wait_notice(w, "only to local")
     check(b"Subject: [Merlion] TEST" in Imap(w.node, boss).fetch_all("INBOX")[1][0][1], "no test message")
     for wrong in "nobody@a.example", "a@far.example,b@far.example", "far.example":
         check(w.ctl("settings", "set", "alert.to", wrong, ok=False).returncode, f"alert.to accepts {wrong}")
@@ -40,7 +45,8 @@ def mail(w):
     check(not errors["oncall@far.example"] and "450" in errors["later@far.example"] and "550" in errors["gone@far.example"]
           and errors["x@unknown.example"], errors)
     aligned(w, w.remote.arrivals[0].data, "a.example")
-    check(not notice(w) and not w.queue(), "there is a notice, or alerts are queued")
+    wait_notice(w, None)
+    check(not w.queue(), "alerts are queued")
     w.set("alert.to", "oncall@unknown.example")
     w.set("queue.routes", f"* host=[127.0.0.1]:{w.remote.port}")
     test(w, 0)

@@ -11,6 +11,7 @@ from support.health import problems
 from support.mail import Imap
 from support.queue_world import World
 from support.signatures import aligned, sign
+from support.upgrading import previous_cluster, upgrade
 
 DELAY_S, BOSS = 3, "boss@a.example"
 
@@ -149,6 +150,28 @@ def planned_outage(w, hooks):
     check(not of_group(hooks, "outage", up), f"a planned outage is reported: {of_group(hooks, 'outage', up)}")
 
 
+def mixed_releases(t):
+    """Each release takes over the other's alert, and ends it. The upgraded node has the ledger that the previous release saved."""
+    hooks, cluster = Hooks(t), previous_cluster(t)
+    old, new, lost = cluster.nodes
+    old.ctl("settings", "set", "alert.delay_s", str(DELAY_S))
+    old.ctl("settings", "set", "alert.webhooks", f"json {hooks.url}/json")
+    old.ctl("alert", "silence", "1h")
+    upgrade(cluster, [new])
+    check(alert_list(new)["silenced_until_ms"], "the silence is lost")
+    old.ctl("alert", "silence", "0")
+    for first, second in (old, new), (new, old):
+        first.ctl("leader", "transfer", first.name, "--wait")
+        lost.stop()
+        alert = hooks.expect("firing", "unreachable")
+        wait_sent(old, new)
+        second.ctl("leader", "transfer", second.name, "--wait")
+        stays_quiet(hooks)
+        lost.start()
+        check(hooks.expect("resolved")["id"] == alert["id"], "another incident has ended")
+        wait_sent(*cluster.nodes)
+
+
 def run(t):
     hooks, w = Hooks(t), World(t)
     w.set("alert.delay_s", str(DELAY_S))
@@ -159,3 +182,7 @@ def run(t):
     for part in maintenance, quorum_loss, *([] if t.quick else [frozen_sender]), total_outage, planned_outage:
         part(w, hooks)
         t.say(f"{part.__name__}: ok")
+    if not t.quick:
+        for node in w.cluster.nodes:
+            node.stop()
+        mixed_releases(t)

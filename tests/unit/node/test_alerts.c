@@ -1,9 +1,7 @@
 /* Alerts in simulated time: from the members' status to the notifications of one channel, and their forms. */
 #include "base/json.h"
-#include "node/operations/monitor/alert_format.h"
-#include "node/operations/monitor/alert_outage.h"
 #include "node/operations/monitor/alert_problems.h"
-#include "replication/condition.h"
+#include "node/operations/monitor/alerts_0_8.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>
@@ -19,10 +17,12 @@ enum { STEP_S = 5, NODES = 5, HOUR_S = 3600 };
 /* One node's view. */
 struct world {
     struct replication_status status;
-    struct conditions found[NODES];
+    struct conditions found[NODES], all;
     struct alert_ledger ledger;
     struct alert_observation seen;
-    json_t *conditions;
+    struct list levels;
+    struct alert_channels channels;
+    json_t *answers[NODES], *own; /* between 0.8.0 and this release */
     bool channel_down, follows, probe_passes, lacks_backup;
     struct buf told; /* a subject on each line */
 };
@@ -30,22 +30,25 @@ struct world {
 static void state_set(struct world *w, unsigned node, const char *state)
 {
     struct member_status *m = &w->status.members[node - 1];
-    *m = (struct member_status){.role = 1, .reachable = strcmp(state, "unreachable") != 0};
+    *m = (struct member_status){.role = 1, .format = 8, .reachable = strcmp(state, "unreachable") != 0};
     snprintf(m->name, sizeof m->name, "n%u", node);
     snprintf(m->state, sizeof m->state, "%s", state);
     conditions_close(&w->found[node - 1]);
     condition_add(&w->found[node - 1], condition_code_find(slice_str(state)), "%s", state);
+    m->has = conditions_set(&w->found[node - 1]);
 }
 
 static int worlds_new(void **state)
 {
     struct world *all = *state = mem_zalloc(2 * sizeof *all);
     for (struct world *w = all; w < all + 2; w++) {
-        w->ledger.records = json_object();
-        w->conditions = json_object();
-        w->seen = (struct alert_observation){.problems = json_object(),
-                                             .away = json_object(),
-                                             .answers = json_object(),
+        w->ledger = (struct alert_ledger){.records = json_object(), .incidents = json_object()};
+        w->status = (struct replication_status){.leader = 1, .conditions = &w->all};
+        w->channels = (struct alert_channels){.list = {{.id = "hook"}}, .n = 1};
+        w->own = json_object();
+        list_init(&w->levels);
+        w->seen = (struct alert_observation){.status = &w->status,
+                                             .problems = json_object(),
                                              .no_backup_ms = 36LL * HOUR_S * 1000,
                                              .quorum = true,
                                              .elapsed_ms = STEP_S * 1000LL,
@@ -53,7 +56,7 @@ static int worlds_new(void **state)
                                              .drain_ms = HOUR_S * 1000LL,
                                              .clock_ms = 1800000000000,
                                              .node = w == all ? "n1" : "n2",
-                                             .channels = json_pack("{s:b}", "hook", true)};
+                                             .channels = &w->channels};
         while (w->status.n < NODES)
             state_set(w, ++w->status.n, "ok");
     }
@@ -65,14 +68,16 @@ static int worlds_free(void **state)
     struct world *all = *state;
     for (struct world *w = all; w < all + 2; w++) {
         json_decref(w->ledger.records);
-        json_decref(w->conditions);
+        json_decref(w->ledger.incidents);
         json_decref(w->seen.problems);
-        json_decref(w->seen.away);
-        json_decref(w->seen.answers);
-        json_decref(w->seen.channels);
+        json_decref(w->own);
+        alert_levels_close(&w->levels);
+        conditions_close(&w->all);
         buf_close(&w->told);
-        for (unsigned i = 0; i < NODES; i++)
+        for (unsigned i = 0; i < NODES; i++) {
             conditions_close(&w->found[i]);
+            json_decref(w->answers[i]);
+        }
     }
     mem_free(all);
     return 0;
@@ -80,23 +85,22 @@ static int worlds_free(void **state)
 
 static void deliver(struct world *w)
 {
-    json_t *incidents = alert_ledger_list(&w->ledger, "incident"), *incident;
+    json_t *incident;
     const char *group;
-    json_object_foreach(incidents, group, incident)
+    json_object_foreach(w->ledger.incidents, group, incident)
     {
         json_int_t rev = alert_incident_owed(&w->ledger, incident, "hook");
         if (rev == 0)
             continue;
         struct buf mail = {0};
         json_t *n = alert_notification(incident, rev, "c", "h");
-        alert_format_mail(n, &mail);
+        alert_format(ALERT_MAIL, n, false, 0, &mail);
         struct slice text = slice_from(buf_slice(&mail), strlen("[Merlion] "));
         buf_append_slice(&w->told, slice_first(text, slice_find(text, '\n') + 1));
         alert_incident_sent(&w->ledger, incident, "hook", rev);
         json_decref(n);
         buf_close(&mail);
     }
-    json_decref(incidents);
 }
 
 static void assert_text(struct buf *text, const char *expected)
@@ -108,23 +112,21 @@ static void assert_text(struct buf *text, const char *expected)
 
 static void pass(struct world *w, int seconds, const char *expected)
 {
-    struct alert_problems p = {&w->status, &w->ledger, &w->seen, w->probe_passes};
     for (; seconds > 0; seconds -= STEP_S) {
         w->seen.clock_ms += w->seen.elapsed_ms;
-        json_object_clear(w->seen.problems);
-        json_object_clear(w->seen.away);
-        alert_problems_begin(&p);
-        if (w->lacks_backup)
-            alert_problems_add_no_backup(&p);
-        struct conditions all = {};
+        conditions_close(&w->all);
         for (unsigned i = 0; i < NODES; i++)
-            conditions_append(&all, &w->found[i], w->status.members[i].name);
-        CONDITIONS_EACH(c, &all)
-            alert_problems_add(&p, c);
-        conditions_close(&all);
-        alert_conditions_advance(w->conditions, &w->ledger, &w->seen);
+            conditions_append(&w->all, &w->found[i], w->status.members[i].name);
+        if (w->lacks_backup)
+            condition_add_for(&w->all, CONDITION_NO_BACKUP, "cluster", "no backup");
+        if (w->probe_passes)
+            condition_add_for(&w->all, CONDITION_PROBE_PASSES, "n1", "mail works");
+        alerts_0_8_exchange(&w->status, w->answers, NODES, w->own);
+        problems_find_unserved(&w->status, INT64_MAX);
+        alert_problems_find(&w->seen, &w->ledger);
+        alert_levels_advance(&w->levels, &w->ledger, &w->seen);
         if (!w->follows)
-            alert_incidents_decide(w->conditions, &w->ledger, &w->seen);
+            alert_incidents_decide(&w->levels, &w->ledger, &w->seen);
         if (!w->follows && !w->channel_down)
             deliver(w);
     }
@@ -140,23 +142,26 @@ static void spend(struct world *w, unsigned node, const char *state, int seconds
 static void exchange(struct world *w)
 {
     for (int i = 0; i < 2; i++) {
-        json_t *packed = alert_ledger_pack(&w[i].ledger);
-        alert_ledger_merge(&w[1 - i].ledger, packed);
-        json_decref(packed);
+        struct buf text = {};
+        alert_ledger_write(&w[i].ledger, nullptr, &text);
+        json_decref(alert_ledger_merge(&w[1 - i].ledger,
+                                       json_loadb((const char *)buf_slice(&text).p, buf_len(&text), 0, nullptr)));
+        buf_close(&text);
     }
     assert_true(json_equal(w[0].ledger.records, w[1].ledger.records));
 }
 
 static void drain(struct world *w, unsigned node, bool on)
 {
-    alert_ledger_put(&w->ledger, "drain", w->status.members[node - 1].name, json_pack("{s:b}", "on", on));
+    alert_ledger_put(&w->ledger, json_pack("{s:b}", "on", on), "drain/%s", w->status.members[node - 1].name);
 }
 
 static void silence(struct world *w, bool all)
 {
     json_int_t now = w->seen.clock_ms;
-    alert_ledger_put(&w->ledger, "silence", NULL,
-                     json_pack("{s:I, s:I, s:b}", "from_ms", now, "until_ms", now + HOUR_S * 1000LL, "all", all));
+    alert_ledger_put(&w->ledger,
+                     json_pack("{s:I, s:I, s:b}", "from_ms", now, "until_ms", now + HOUR_S * 1000LL, "all", all),
+                     "silence");
 }
 
 #define LOST "WARNING: n3 is unreachable\n"
@@ -173,10 +178,10 @@ static void alerts_after_the_delay_and_ends_after_it(void **state)
     spend(w, 3, "no-answer", 120, "");
     spend(w, 3, "ok", 60, "");
     pass(w, STEP_S, BACK);
-    const json_t *incident = alert_ledger_get(&w->ledger, "incident", "service");
+    const json_t *incident = alert_ledger_get(&w->ledger, "incident/%s", "service");
     assert_int_equal(json_get_int(incident, "ended_ms") - json_get_int(incident, "since_ms"), (HOUR_S + 240) * 1000);
     pass(w, HOUR_S, "");
-    assert_int_equal(json_object_size(w->conditions), 0);
+    assert_true(list_empty(&w->levels));
 }
 
 static void flapping_is_quiet_but_a_crash_loop_is_not(void **state)
@@ -290,16 +295,16 @@ static void a_shared_problem_is_one_alert_and_outlasts_its_nodes(void **state)
     for (unsigned i = 1; i < 3; i++)
         condition_add_received(&w->found[i], SLICE_LITERAL("future-code"), SLICE_LITERAL(""),
                                SLICE_LITERAL("it is odd: look"), 0);
-    pass(w, 600, "WARNING: n2: it is odd\n");
+    pass(w, 600, "WARNING: n2 has a problem that this release does not know\n");
     state_set(w, 2, "ok");
     spend(w, 3, "unreachable", 600, LOST);
-    spend(w, 3, "ok", 600, "RESOLVED: n2: it is odd\n" BACK);
+    spend(w, 3, "ok", 600, "RESOLVED: n2 has a problem that this release does not know\n" BACK);
 }
 
 static void a_probe_that_passes_nowhere_is_grave(void **state)
 {
     struct world *w = *state;
-    condition_add(&w->found[1], CONDITION_PROBE_FAILING, "the probe fails: no answer");
+    condition_add(&w->found[1], CONDITION_PROBE_FAILING, "the probe fails");
     w->probe_passes = true;
     pass(w, 600, "WARNING: n2: the probe fails\n");
     w->probe_passes = false;
@@ -315,7 +320,7 @@ static void another_node_takes_over(void **state)
     exchange(w);
     w[1].follows = false;
     pass(&w[1], 600, "");
-    json_object_clear(w[1].conditions); /* a restart */
+    alert_levels_close(&w[1].levels); /* a restart */
     pass(&w[1], 600, "");
     spend(&w[1], 3, "ok", 600, BACK);
     exchange(w);
@@ -337,9 +342,9 @@ static void a_channel_catches_up_but_a_new_one_gets_no_history(void **state)
     struct world *w = *state;
     w->channel_down = true;
     spend(w, 3, "unreachable", 600, "");
-    assert_int_equal(alert_incident_owed(&w->ledger, alert_ledger_get(&w->ledger, "incident", "service"), "new"), 2);
+    assert_int_equal(alert_incident_owed(&w->ledger, alert_ledger_get(&w->ledger, "incident/%s", "service"), "new"), 2);
     spend(w, 3, "ok", 600, "");
-    assert_int_equal(alert_incident_owed(&w->ledger, alert_ledger_get(&w->ledger, "incident", "service"), "new"), 0);
+    assert_int_equal(alert_incident_owed(&w->ledger, alert_ledger_get(&w->ledger, "incident/%s", "service"), "new"), 0);
     w->channel_down = false;
     pass(w, 600, LOST BACK);
 }
@@ -356,6 +361,15 @@ static void assert_json(json_t *value, const char *part)
     json_decref(value);
 }
 
+static json_t *formatted(enum alert_channel_kind kind, const json_t *notification)
+{
+    struct buf text = {};
+    alert_format(kind, notification, false, 0, &text);
+    json_t *body = json_loadb((const char *)buf_slice(&text).p, buf_len(&text), 0, nullptr);
+    buf_close(&text);
+    return body;
+}
+
 static void version_1_of_the_ledger_is_read(void **state)
 {
     static const char golden[] =
@@ -366,7 +380,9 @@ static void version_1_of_the_ledger_is_read(void **state)
     json_t *packed = json_loads(golden, 0, NULL);
     alert_ledger_merge(&w->ledger, NULL);
     alert_ledger_merge(&w->ledger, packed);
-    assert_json(alert_ledger_pack(&w->ledger), golden);
+    struct buf text = {};
+    alert_ledger_write(&w->ledger, nullptr, &text);
+    assert_text(&text, golden);
     pass(w, 600, BACK);
     json_decref(packed);
 }
@@ -375,50 +391,106 @@ static void a_fix_names_its_machine(void **state)
 {
     struct world *w = *state;
     spend(w, 3, "unreachable", 65, LOST);
-    json_t *n = alert_notification(alert_ledger_get(&w->ledger, "incident", "service"), 2, "c", "h");
-    assert_json(alert_format_slack(n), "Fix on n3: systemctl start maild");
+    json_t *n = alert_notification(alert_ledger_get(&w->ledger, "incident/%s", "service"), 2, "c", "h");
+    assert_json(formatted(ALERT_SLACK, n), "Fix on n3: systemctl start maild");
     json_decref(n);
 }
 
 static void texts_stay_text(void **state)
 {
     struct world *w = *state;
-    condition_add_received(&w->found[0], SLICE_LITERAL("x"), SLICE_LITERAL(""),
-                           SLICE_LITERAL("<!channel> & [a](b)\r\nBcc \xff{{TIME(1)}}"), 0);
-    pass(w, 65, "WARNING: n1: <!channel> & [a](b)  Bcc ?{{TIME(1)}}\n");
-    json_t *n = alert_notification(alert_ledger_get(&w->ledger, "incident", "x"), 2, "c", "h");
-    assert_json(alert_format_slack(n), "{\"text\":\"[Merlion] WARNING: n1: &lt;!channel&gt; &amp; [a](b)");
-    assert_json(alert_format_slack(n), "{\"type\":\"plain_text\",\"text\":\"n1: &lt;!channel&gt; &amp; ");
-    assert_json(alert_format_teams(n), "{\"type\":\"TextRun\",\"text\":\"n1: <!channel> & [a](b)  Bcc ?{\"},"
-                                       "{\"type\":\"TextRun\",\"text\":\"{TIME(1)}}\"}");
-    assert_json(
-        alert_format_alertmanager(n, false, 0),
-        "[{\"labels\":{\"alertname\":\"MerlionIncident\",\"cluster\":\"c\",\"group\":\"x\",\"incident\":\"x-1\","
-        "\"severity\":\"ticket\"},");
+    condition_add(&w->found[0], CONDITION_HEARTBEAT_FAILING, "<!channel> & [a](b)\r\nBcc {{TIME(1)}}");
+    pass(w, 65, "WARNING: n1: <!channel> & [a](b)  Bcc {{TIME(1)}}\n");
+    json_t *n = alert_notification(alert_ledger_get(&w->ledger, "incident/%s", "heartbeat-failing"), 2, "c", "h");
+    assert_json(formatted(ALERT_SLACK, n), "{\"text\":\"[Merlion] WARNING: n1: &lt;!channel&gt; &amp; [a](b)");
+    assert_json(formatted(ALERT_SLACK, n), "{\"type\":\"plain_text\",\"text\":\"n1: &lt;!channel&gt; &amp; ");
+    assert_json(formatted(ALERT_TEAMS, n), "{\"type\":\"TextRun\",\"text\":\"n1: <!channel> & [a](b)  Bcc {\"},"
+                                           "{\"type\":\"TextRun\",\"text\":\"{TIME(1)}}\"}");
+    assert_json(formatted(ALERT_ALERTMANAGER, n),
+                "[{\"labels\":{\"alertname\":\"MerlionIncident\",\"cluster\":\"c\",\"group\":\"heartbeat-failing\","
+                "\"incident\":\"heartbeat-failing-1\","
+                "\"severity\":\"ticket\"},");
     json_decref(n);
 }
 
 static void ready_set(struct world *w, unsigned first, unsigned last, const char *not_ready, const char *not_read_ready)
 {
-    for (unsigned node = first; node <= last; node++)
-        json_object_set_new(w->seen.answers, w->status.members[node - 1].name,
-                            json_pack("{s:s, s:s}", "not_ready", not_ready, "not_read_ready", not_read_ready));
+    for (unsigned node = first; node <= last; node++) {
+        state_set(w, node, "ok");
+        condition_add(&w->found[node - 1], CONDITION_NOT_READY, "%s", not_ready);
+        condition_add(&w->found[node - 1], CONDITION_NOT_READ_READY, "%s", not_read_ready);
+    }
 }
+
+#define UNSERVED(what, second) ": cluster: no node " what ": On n1: why. On n2: " second ". On n3: why.\n"
 
 static void no_ready_node_is_grave_whatever_the_reason(void **state)
 {
     struct world *w = *state;
     ready_set(w, 1, NODES - 1, "why", "why");
-    pass(w, 600, ""); /* the last one has not answered, and is "ok" */
-    spend(w, NODES, "starting", 20, "");
+    pass(w, 600, "");
+    ready_set(w, NODES, NODES, "starting", "starting");
+    pass(w, 20, "");
     spend(w, NODES, "ok", 600, "");
     w->status.members[NODES - 1].limits.no_clients = true;
-    pass(w, 65, "CRITICAL: cluster: no node serves clients\n");
+    pass(w, 65, "CRITICAL" UNSERVED("serves clients", "why"));
     ready_set(w, 2, 2, "", "");
-    pass(w, 65, "RESOLVED: cluster: no node serves clients\n");
+    pass(w, 65, "RESOLVED" UNSERVED("serves clients", "why"));
     ready_set(w, 2, 2, "full", "");
-    pass(w, 65, "CRITICAL: cluster: no node accepts new mail\n");
-    assert_json(json_incref(w->seen.problems), "On n1: why. On n2: full.");
+    pass(w, 65, "CRITICAL" UNSERVED("accepts new mail", "full"));
+}
+
+static void members_of_0_8_tell_and_hear_who_is_ready(void **state)
+{
+    struct world *w = *state;
+    w->status.members[0].self = true;
+    pass(w, STEP_S, "");
+    assert_int_equal(json_object_size(w->own), 0);
+    ready_set(w, 1, NODES, "why", "why");
+    state_set(w, 2, "ok");
+    w->status.members[0].self = true;
+    w->status.members[1].format = 7;
+    pass(w, 600, ""); /* it has not answered, and is "ok" */
+    assert_json(json_incref(w->own), "{\"probe\":false,\"not_ready\":\"why\",\"not_read_ready\":\"why\"}");
+    w->answers[1] =
+        json_pack("{s:s, s:s, s:s, s:b}", "node", "n2", "not_ready", "full", "not_read_ready", "", "probe", true);
+    pass(w, 65, "CRITICAL" UNSERVED("accepts new mail", "full"));
+    assert_non_null(conditions_find(&w->all, CONDITION_PROBE_PASSES));
+    assert_non_null(json_object_get(w->seen.problems, "no-node-serves grave"));
+}
+
+static void status_waits_before_it_says_that_no_node_serves(void **state)
+{
+    struct world *w = *state;
+    for (unsigned i = 0; i < NODES; i++)
+        condition_add_received(&w->all, SLICE_LITERAL("not-ready"), slice_str(w->status.members[i].name),
+                               SLICE_LITERAL("why"), 1000 + i);
+    problems_find_unserved(&w->status, 1000 + NODES - 2);
+    assert_null(conditions_find(&w->all, CONDITION_NO_NODE_SERVES));
+    problems_find_unserved(&w->status, 1000 + NODES - 1);
+    assert_non_null(conditions_find(&w->all, CONDITION_NO_NODE_SERVES));
+}
+
+/* So a new row needs nothing else. A node that has no leader, or is refused, raises a quorum loss. */
+static void every_warning_and_critical_row_alerts(void **state)
+{
+    struct world *w = *state;
+    w->channel_down = w->probe_passes = true;
+    for (enum condition_code code = 0; code < CONDITION_CODES; code++) {
+        const struct condition_kind *kind = &condition_kinds[code];
+        const bool alerts =
+            kind->severity >= SEVERITY_WARNING && code != CONDITION_NO_LEADER && code != CONDITION_REFUSED;
+        state_set(w, 3, "ok");
+        condition_add(&w->found[2], code, "a detail");
+        alert_levels_close(&w->levels);
+        json_object_clear(w->ledger.records);
+        json_object_clear(w->ledger.incidents);
+        pass(w, 65, "");
+        const json_t *incident = json_object_get(w->ledger.incidents, kind->group ? kind->group : kind->code);
+        if (alert_incident_is_open(incident) != alerts || json_object_size(w->ledger.incidents) != alerts ||
+            json_get_bool(incident, "grave") != (kind->severity == SEVERITY_CRITICAL))
+            fail_msg("%s does not alert by its row", kind->code);
+    }
 }
 
 static void a_known_cause_of_no_service_is_one_problem(void **state)
@@ -439,11 +511,11 @@ static void mail_without_a_backup_is_one_late_alert(void **state)
     struct world *w = *state;
     w->lacks_backup = true;
     pass(w, 36 * HOUR_S, "");
-    pass(w, STEP_S, "WARNING: The cluster has mail, but no backup\n");
-    json_object_clear(w->conditions); /* a restart */
+    pass(w, STEP_S, "WARNING: cluster has mail, but no backup\n");
+    alert_levels_close(&w->levels); /* a restart */
     pass(w, 40 * HOUR_S, "");
     w->lacks_backup = false;
-    pass(w, 65, "RESOLVED: The cluster has mail, but no backup\n");
+    pass(w, 65, "RESOLVED: cluster has mail, but no backup\n");
 }
 
 /* Times are seconds before now. */
@@ -477,11 +549,11 @@ static void a_total_outage_is_reported_once(void **state)
     assert_json(json_incref(record),
                 "n2 ended without a shutdown at about 2027-01-15T07:49:50Z, and its machine restarted");
     assert_json(json_incref(record), "n3 crashed at about 2027-01-15T07:50:00Z (SIGSEGV)");
-    alert_ledger_put(&w->ledger, "incident", "outage", record);
+    alert_ledger_put(&w->ledger, record, "incident/%s", "outage");
     assert_null(outage_find(w, absent(w, "n1", 900, 30, "stopped"), absent(w, "n4", 500, 1, "stopped"), NULL));
     pass(w, STEP_S, "WARNING" OUTAGE);
     pass(w, HOUR_S, "RESOLVED" OUTAGE);
-    assert_json(alert_notification(alert_ledger_get(&w->ledger, "incident", "outage"), 3, "c", "h"),
+    assert_json(alert_notification(alert_ledger_get(&w->ledger, "incident/%s", "outage"), 3, "c", "h"),
                 "\"started_at\":\"2027-01-15T07:50:00Z\",\"ended_at\":\"2027-01-15T07:59:55Z\"");
     assert_json(outage_find(w, absent(w, "n1", 70, 10, "stopped"), absent(w, "n2", 70, 10, "stopped"), NULL),
                 "outage-2");
@@ -544,6 +616,9 @@ int main(void)
         TEST(a_fix_names_its_machine),
         TEST(texts_stay_text),
         TEST(no_ready_node_is_grave_whatever_the_reason),
+        TEST(members_of_0_8_tell_and_hear_who_is_ready),
+        TEST(status_waits_before_it_says_that_no_node_serves),
+        TEST(every_warning_and_critical_row_alerts),
         TEST(a_known_cause_of_no_service_is_one_problem),
         TEST(mail_without_a_backup_is_one_late_alert),
         TEST(a_total_outage_is_reported_once),

@@ -1,5 +1,5 @@
 /* Early warnings about the disk, in simulated time. */
-#include "node/operations/monitor/disk_watch.h"
+#include "node/operations/monitor/disk_usage.h"
 #include "tests/unit/node/support_conditions.h"
 
 #include <setjmp.h>

@@ -192,6 +192,7 @@ static void none_of_hundreds_vanishes(void **)
 static json_t *judged(void)
 {
     json_t *shown = json_array();
+    problems_find_unserved(&status, 0);
     problems_judge(&status, &found);
     CONDITIONS_EACH(c, &found)
         json_array_append_new(shown, problem_json(c, true));
