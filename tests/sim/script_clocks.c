@@ -88,7 +88,7 @@ static int offset_check(struct sim_node *n, void *what)
 
 static void offsets_watch(int64_t ms, char *what)
 {
-    for (const int64_t until = sim_now_us() + ms * SIM_MS; sim_now_us() < until; sim_sleep(10 * SIM_MS))
+    for (const int64_t until = sim_now_us() + ms * SIM_MS; sim_now_us() < until; sim_sleep(INT64_C(10) * SIM_MS))
         for (unsigned i = 0; i < NODES; i++)
             if (nodes[i].state == NODE_UP && !sim_host_paused(nodes[i].host))
                 (void)node_call(&nodes[i], offset_check, what, (int64_t)LOOK_MS * SIM_MS);

@@ -231,7 +231,7 @@ int dav_directory_changes(struct dav_request *r, struct slice token,
     struct slice log = token.p && token.n ? token_find(r, slice_first(token, slash)) : log_last(log_of(r));
     /* Without a quorum, there may be no log yet. */
     const bool is_known =
-        log.n || !token.n || slice_eq(slice_first(token, slash), slice_str(dav_directory_token(r, now)));
+        log.n || !token.p || !token.n || slice_eq(slice_first(token, slash), slice_str(dav_directory_token(r, now)));
     /* After a rename, the last account no longer tells where the listing has stopped. */
     if (!is_known || (s.taken && log_has(slice_from(log, USER_CHANGE_BYTES), s.taken)))
         return ERR_STALE;

@@ -212,6 +212,7 @@ bool web_logouts_replay(struct services *services, struct task_queue *home, cons
     if (!files)
         return true;
     for (const struct dirent *file = readdir(files); file; file = readdir(files))
+        /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion,cert-err34-c): this node wrote the numbers */
         if (sscanf(file->d_name, LOGOUT_FILE, &write.account, &write.login.id) == 2) {
             struct replay *r = mem_alloc(sizeof *r);
             r->write = write;
