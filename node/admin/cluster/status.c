@@ -74,7 +74,7 @@ static json_t *member_json(const struct replication_status *s, const struct memb
 /* The problems come first in `conditions`, so that `problems` and `codes` have the same indexes. */
 static void conditions_show(const struct replication_status *s, bool with_notices, json_t *data)
 {
-    json_t *conditions = json_array(), *lines = json_array(), *codes = json_array(), *fixes = json_array();
+    json_t *conditions = json_array(), *lines = json_array(), *codes = json_array();
     CONDITIONS_EACH(c, s->conditions) {
         if (condition_kinds[c->code].severity < SEVERITY_WARNING)
             continue;
@@ -82,13 +82,11 @@ static void conditions_show(const struct replication_status *s, bool with_notice
         json_array_append_new(lines,
                               json_sprintf("%s: %s", json_get_text(one, "subject"), json_get_text(one, "detail")));
         json_array_append(codes, json_object_get(one, "code"));
-        json_array_append(fixes, json_object_get(one, "fix"));
         json_array_append_new(conditions, one);
     }
     CONDITIONS_EACH(c, s->conditions)
         if (with_notices && condition_kinds[c->code].severity == SEVERITY_NOTICE)
             json_array_append_new(conditions, problem_json(c, true));
-    json_object_set_new(data, "fixes", fixes);
     json_object_update_new(data,
                            json_pack("{s:o, s:o, s:o}", "conditions", conditions, "problems", lines, "codes", codes));
 }

@@ -322,7 +322,7 @@ static void channels_judge(const struct alerts *a, bool is_leader, struct condit
             failing = c;
     }
     if (a->decides && failing)
-        condition_add(found, CONDITION_ALERT_CHANNEL_FAILING, "alerts do not reach %s: see mailctl alert list",
+        condition_add(found, CONDITION_ALERT_CHANNEL_FAILING, "alerts do not reach %s",
                       failing->kind >= ALERT_JSON ? failing->name : "a mail address");
     if (is_leader && !has_outside && !a->is_off)
         condition_add_for(found, CONDITION_NO_OUTSIDE_ALERTS, "cluster", "%s",

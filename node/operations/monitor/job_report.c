@@ -34,11 +34,9 @@ void job_report_problems(struct background *b, int64_t now_ms, struct conditions
     background_conditions(b, out);
     for (size_t i = 0; background_status_get(b, i, &st); i++) {
         if (is_overdue(&st, now_ms))
-            condition_add(out, CONDITION_JOB_OVERDUE, "its background job %s makes no progress: see mailctl node jobs",
-                          st.row->name);
+            condition_add(out, CONDITION_JOB_OVERDUE, "its background job %s makes no progress", st.row->name);
         if (!st.row->reports_itself && keeps_failing(&st, now_ms))
-            condition_add(out, CONDITION_JOB_FAILING, "its background job %s keeps failing: see mailctl node jobs",
-                          st.row->name);
+            condition_add(out, CONDITION_JOB_FAILING, "its background job %s keeps failing", st.row->name);
     }
 }
 

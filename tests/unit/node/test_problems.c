@@ -114,6 +114,8 @@ static void every_code_has_one_row_a_title_and_a_runbook(void **)
         assert_int_equal(condition_code_find(slice_str(k->code)), k - condition_kinds);
         assert_true(k->runbook && strstr(k->runbook, ".md#"));
         assert_non_null(k->says);
+        assert_true(k->advice ||
+                    !problem_is_shown(&(struct condition){.code = condition_code_find(slice_str(k->code))}));
     }
 }
 
