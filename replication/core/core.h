@@ -163,7 +163,7 @@ struct peer {
     struct member_status last_status;
     struct conditions conditions;
     int64_t last_status_ms;
-    bool polled;       /* status.c: a standby that is being asked for the next one */
+    bool polled;       /* status.c: status_peer_poll awaits an answer */
     uint64_t sent_end; /* peers.c: the last entry sent to a distant standby, and when */
     int64_t sent_ms;
     uint64_t told_commit;       /* by us as leader, of this term */
@@ -849,8 +849,8 @@ bool lag_record(struct replication *r, int64_t now);        /* as zone_rule_reco
 /* ---- status.c ---- */
 void status_init(struct replication *r);
 bool status_is_listening(struct replication *r);
-void status_standbys_poll(struct replication *r, int64_t now);
-void status_poll(struct replication *r); /* every peer's, for membership */
+void status_peer_poll(struct replication *r, struct peer *p, unsigned timeout_ms); /* unless one is under way */
+void status_poll(struct replication *r);                                           /* every peer's, for membership */
 void status_self_fill(struct replication *r, struct member_status *m);
 void status_asked(struct replication *r, const struct link *l, struct origin o, struct slice payload);
 void status_digest_asked(struct replication *r, struct origin o, struct slice payload);

@@ -10,6 +10,8 @@ constexpr uint32_t FORMAT = 7;
 constexpr uint8_t ANSWER_VERSION = 4;
 constexpr size_t DETAILS_MAX = 1023;
 constexpr size_t CODES_MAX = 255;
+constexpr int64_t STANDBY_POLL_MS = 2000;
+constexpr unsigned STANDBY_ANSWER_MS = 60000;
 
 /* ---- parts ---- */
 
@@ -46,6 +48,14 @@ static void config_check(struct replication *r, uint64_t member, struct slice te
     bytes_unref(&config.bytes);
 }
 
+/* 0.8.0 sends no figures unasked, and a distant standby is not waited for when they are needed. */
+static void standby_poll(struct replication *r, uint64_t member)
+{
+    struct peer *p = core_peer(r, member);
+    if (p && p->role == RAFT_STANDBY && clock_steady_ms() - p->last_status_ms >= STANDBY_POLL_MS)
+        status_peer_poll(r, p, STANDBY_ANSWER_MS);
+}
+
 bool report_0_8_told(struct replication *r, uint64_t member, struct slice bytes)
 {
     for (unsigned kind = 0; kind < PART_KINDS; kind++) {
@@ -53,8 +63,10 @@ bool report_0_8_told(struct replication *r, uint64_t member, struct slice bytes)
         if (!slice_eq(slice_first(bytes, prefix.n), prefix))
             continue;
         member_part_keep(r, member, (enum part_kind)kind, kind == PART_TESTS ? slice_first(part, CHECKSUM_AT) : part);
-        if (kind == PART_TESTS)
+        if (kind == PART_TESTS) { /* they come once a second */
             config_check(r, member, part);
+            standby_poll(r, member);
+        }
         return true;
     }
     return slice_eq(bytes, slice_str(config_request));

@@ -33,11 +33,10 @@ bool peer_is_distant_standby(const struct peer *p, int64_t now)
 
 /* ---- probes ---- */
 
-static void probe_answered(void *arg, int status, struct slice payload)
+static void probe_answered(void *arg, int status, struct slice)
 {
     struct probe *probe = arg;
     struct peer *p = core_peer(probe->r, probe->peer);
-    (void)payload;
     mem_free(probe);
     if (!p || p->health.probe_ms == 0)
         return;
@@ -198,7 +197,6 @@ static void beat(uv_timer_t *t)
         if (l && peer_is_replica(p))
             probe_send(r, p, l, now);
     }
-    status_standbys_poll(r, now);
     publish(r, now);
     status_now_update(r);
     beat_await(r);

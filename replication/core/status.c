@@ -10,12 +10,13 @@
 #include "replication/core/core.h"
 
 #include "base/clock.h"
+#include "base/numbers.h"
 #include "replication/condition.h"
 #include "replication/core/cluster_time.h"
 #include "replication/core/report_0_8.h"
 
 enum { STATUS_MS = 2000, DIGEST_MS = 10000, ASK_SLACK_MS = 50 };
-enum { STANDBY_POLL_MS = 2000, STANDBY_STATUS_MS = 60000 };
+enum { STANDBY_STATUS_MS = 60000 };
 
 struct status_wait {
     struct task task;
@@ -32,17 +33,13 @@ struct ask {
     uint64_t serial, peer; /* serial 0: a poll */
     bool is_exclusive;     /* peer.polled is set until the answer */
     int64_t sent_ms;
+    bool wants_marker;
 };
 
 void status_init(struct replication *r)
 {
     list_init(&r->digests);
     list_init(&r->statuses);
-}
-
-static bool serving(struct replication *r)
-{
-    return !r->syncing && core_leader(r) != 0 && !atomic_load(&r->draining) && r->life == CORE_RUNNING;
 }
 
 bool status_is_listening(struct replication *r)
@@ -53,27 +50,27 @@ bool status_is_listening(struct replication *r)
     return open;
 }
 
-static const char *state_text(struct replication *r)
+static enum condition_code own_state(struct replication *r)
 {
     if (r->syncing && r->fetching && __atomic_load_n(&r->fetch.no_space, __ATOMIC_RELAXED))
-        return "disk-full";
+        return CONDITION_DISK_FULL;
     if (r->syncing)
-        return r->healing ? "healing" : "syncing";
+        return r->healing ? CONDITION_HEALING : CONDITION_SYNCING;
     if (atomic_load(&r->draining))
-        return "draining";
+        return CONDITION_DRAINING;
     if (r->disk_full)
-        return "disk-full";
+        return CONDITION_DISK_FULL;
     if (r->state_full)
-        return "state-full";
+        return CONDITION_STATE_FULL;
     if (atomic_load(&r->memory_full))
-        return "memory-full";
+        return CONDITION_MEMORY_FULL;
     if (core_leader(r) == 0)
-        return r->refused ? "refused" : "no-leader";
+        return r->refused ? CONDITION_REFUSED : CONDITION_NO_LEADER;
     if (applier_applied(r->applier) + 1024 < raft_commit_index(&r->raft))
-        return "catching-up";
+        return CONDITION_CATCHING_UP;
     if ((r->slow.unfit && r->slow.cause != SLOW_RESERVE) || r->slow.stalled_ms >= DISK_STALLED_MS)
-        return "slow";
-    return status_is_listening(r) || (r->c.no_clients && !core_awaits_upgrade(r)) ? "ok" : "starting";
+        return CONDITION_SLOW;
+    return status_is_listening(r) || (r->c.no_clients && !core_awaits_upgrade(r)) ? CONDITION_OK : CONDITION_STARTING;
 }
 
 /* Some may have been found, or not be referred to any more, since they were counted. */
@@ -81,27 +78,6 @@ uint64_t status_lost(const struct replication *r)
 {
     uint64_t lost = atomic_load(&r->lost), missing = blob_missing_count(r->blobs);
     return lost < missing ? lost : missing;
-}
-
-static struct member_load own_load(struct replication *r)
-{
-    pthread_mutex_lock(&r->now_lock);
-    struct member_load l = r->load;
-    pthread_mutex_unlock(&r->now_lock);
-    return l;
-}
-
-static struct scrub_status own_scrub(struct replication *r)
-{
-    pthread_mutex_lock(&r->now_lock);
-    struct scrub_status s = r->now.scrub;
-    pthread_mutex_unlock(&r->now_lock);
-    return s;
-}
-
-static void text_copy(char *out, size_t n, struct slice s)
-{
-    (void)snprintf(out, n, "%.*s", (int)s.n, s.n ? (const char *)s.p : "");
 }
 
 static void status_done(struct status_wait *w);
@@ -130,6 +106,18 @@ static void outstanding_less(struct status_wait *w)
         status_done(w);
 }
 
+/* w may be NULL. index 0: the member has given none. */
+static void digest_take(struct status_wait *w, uint64_t member, uint64_t index, struct sum128 sum)
+{
+    struct member_status *m = w && index ? member_of(w->s, member) : NULL;
+    if (m) {
+        m->digest = sum;
+        m->digest_index = index;
+    }
+    if (w)
+        outstanding_less(w);
+}
+
 /* A digest that somebody waits for is there, or will not be. */
 static void digest_wait_end(struct replication *r, struct digest_wait *d, int status)
 {
@@ -144,14 +132,7 @@ static void digest_wait_end(struct replication *r, struct digest_wait *d, int st
         put_le64(a + 20, sum.hi);
         core_answer(r, d->origin, slice_make(a, sizeof a), (struct slice){NULL, 0});
     } else {
-        struct status_wait *w = wait_find(r, d->origin.request);
-        struct member_status *m = w ? member_of(w->s, r->identity.node_id) : NULL;
-        if (m && status == 0) {
-            m->digest = sum;
-            m->digest_index = d->index;
-        }
-        if (w)
-            outstanding_less(w);
+        digest_take(wait_find(r, d->origin.request), r->identity.node_id, status == 0 ? d->index : 0, sum);
     }
     list_remove(&d->item);
     mem_free(d);
@@ -260,26 +241,35 @@ static void peer_answered(void *arg, int status, struct slice payload)
         outstanding_less(w);
 }
 
+/* False if it was not sent. Otherwise `answered` gets a copy of the ask, and frees it. */
+static bool ask_send(struct ask ask, uint8_t type, struct slice payload, unsigned timeout_ms, link_answer_cb answered)
+{
+    struct link *l = core_link(ask.r, ask.peer);
+    struct ask *a = mem_alloc(sizeof *a);
+    *a = ask;
+    if (l && link_request(l, type, payload, (struct slice){NULL, 0}, timeout_ms, answered, a) == 0)
+        return true;
+    mem_free(a);
+    return false;
+}
+
 static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, unsigned timeout_ms, bool is_exclusive)
 {
-    struct link *l = core_link(r, p->id);
-    if (!l)
-        return false;
-    struct ask *a = mem_zalloc(sizeof *a);
-    *a = (struct ask){r, serial, p->id, is_exclusive, clock_steady_ms()};
+    const struct ask ask = {r, serial, p->id, is_exclusive, .sent_ms = clock_steady_ms()};
     struct buf payload = {0};
     acked_encode(r, p, buf_reserve(&payload, ACKED_BYTES));
     buf_commit(&payload, ACKED_BYTES);
     buf_put_u64(&payload, (uint64_t)cluster_time_tell(r));
     buf_put_u8(&payload, core_space_tell(r));
     clock_guard_write(&r->clock_guard, clock_steady_ms(), &payload);
-    int rc = link_request(l, LINK_STATUS, buf_slice(&payload), (struct slice){NULL, 0}, timeout_ms, peer_answered, a);
+    const bool is_sent = ask_send(ask, LINK_STATUS, buf_slice(&payload), timeout_ms, peer_answered);
     buf_close(&payload);
-    if (rc != 0) {
-        mem_free(a);
-        return false;
-    }
-    return true;
+    return is_sent;
+}
+
+void status_peer_poll(struct replication *r, struct peer *p, unsigned timeout_ms)
+{
+    p->polled = p->polled || peer_ask(r, p, 0, timeout_ms, true);
 }
 
 void status_asked(struct replication *r, const struct link *l, struct origin o, struct slice payload)
@@ -291,8 +281,8 @@ void status_asked(struct replication *r, const struct link *l, struct origin o, 
     uint8_t space = read_u8(&in);
     const struct clock_guard guard = clock_guard_read(&in, clock_steady_ms());
     struct peer *p = core_peer(r, link_peer(l));
-    if (!cluster_time_told(r, time_ms, guard) && p && !p->polled)
-        p->polled = peer_ask(r, p, 0, STATUS_MS, true);
+    if (!cluster_time_told(r, time_ms, guard) && p)
+        status_peer_poll(r, p, STATUS_MS);
     core_space_told(r, space);
     const struct member_report own = member_report_own(r);
     member_report_write(&own, clock_steady_ms(), &b);
@@ -307,57 +297,30 @@ void status_poll(struct replication *r)
         peer_ask(r, r->peers[i], 0, STATUS_MS, false);
 }
 
-/* Keeps an answer of each standby at hand, for when it is too distant to wait for. */
-void status_standbys_poll(struct replication *r, int64_t now)
-{
-    for (unsigned i = 0; i < r->n_peers; i++) {
-        struct peer *p = r->peers[i];
-        if (p->role == RAFT_STANDBY && !p->polled && now - p->last_status_ms >= STANDBY_POLL_MS)
-            p->polled = peer_ask(r, p, 0, STANDBY_STATUS_MS, true);
-    }
-}
-
-static void peer_digest(void *arg, int status, struct slice payload)
+static void digest_answered(void *arg, int status, struct slice payload)
 {
     struct ask *a = arg;
-    struct status_wait *w = wait_find(a->r, a->serial);
     struct reader in = {.in = payload};
     if (status == 0)
         status = (int)(int32_t)read_u32(&in);
     uint64_t index = read_u64(&in);
     struct sum128 sum = {.lo = read_u64(&in)};
     sum.hi = read_u64(&in);
-    struct member_status *m = w && status == 0 && !in.failed ? member_of(w->s, a->peer) : NULL;
+    const bool is_valid = status == 0 && !in.failed;
+    if (is_valid && a->wants_marker)
+        status_marker_done(a->r, (struct origin){0, a->serial}, index);
+    else
+        digest_take(wait_find(a->r, a->serial), a->peer, is_valid ? index : 0, sum);
     mem_free(a);
-    if (m) {
-        m->digest = sum;
-        m->digest_index = index;
-    }
-    if (w)
-        outstanding_less(w);
 }
 
-/* The index is known: everybody's digest there. */
-static void digests_ask(struct status_wait *w, uint64_t index)
+/* index 0: the leader chooses it. */
+static void digest_ask(struct status_wait *w, uint64_t peer, uint64_t index)
 {
-    struct replication *r = w->r;
+    const struct ask ask = {.r = w->r, .serial = w->serial, .peer = peer, .wants_marker = index == 0};
     uint8_t q[8];
     put_le64(q, index);
-    for (unsigned i = 0; i < r->n_peers; i++) {
-        struct peer *p = r->peers[i];
-        struct link *l = p->in_config && p->role != RAFT_SPARE ? core_link(r, p->id) : NULL;
-        if (!l)
-            continue;
-        struct ask *a = mem_zalloc(sizeof *a);
-        *a = (struct ask){.r = r, .serial = w->serial, .peer = p->id};
-        if (link_request(l, LINK_DIGEST, slice_make(q, sizeof q), (struct slice){NULL, 0}, DIGEST_MS, peer_digest, a) ==
-            0)
-            w->outstanding++;
-        else
-            mem_free(a);
-    }
-    w->outstanding++;
-    digest_wait_add(r, (struct origin){0, w->serial}, index);
+    w->outstanding += ask_send(ask, LINK_DIGEST, slice_make(q, sizeof q), DIGEST_MS, digest_answered);
 }
 
 void status_marker_done(struct replication *r, struct origin o, uint64_t index)
@@ -369,45 +332,10 @@ void status_marker_done(struct replication *r, struct origin o, uint64_t index)
     struct status_wait *w = wait_find(r, o.request);
     if (!w)
         return;
-    digests_ask(w, index);
-    w = wait_find(r, o.request);
-    if (w)
-        outstanding_less(w);
-}
-
-static void leader_marked(void *arg, int status, struct slice payload)
-{
-    struct ask *a = arg;
-    struct status_wait *w = wait_find(a->r, a->serial);
-    struct reader in = {.in = payload};
-    mem_free(a);
-    if (status == 0)
-        status = (int)(int32_t)read_u32(&in);
-    uint64_t index = read_u64(&in);
-    if (!w)
-        return;
-    if (status == 0 && !in.failed)
-        status_marker_done(w->r, (struct origin){0, w->serial}, index);
-    else
-        outstanding_less(w);
-}
-
-static void marker_ask(struct status_wait *w)
-{
-    struct replication *r = w->r;
-    uint8_t q[8] = {0};
-    struct link *l = core_link(r, core_leader(r));
-    if (core_is_leader(r)) {
-        w->outstanding += proposals_marker(r, (struct origin){0, w->serial}) == 0;
-    } else if (l) {
-        struct ask *a = mem_zalloc(sizeof *a);
-        *a = (struct ask){.r = r, .serial = w->serial, .peer = core_leader(r)};
-        if (link_request(l, LINK_DIGEST, slice_make(q, sizeof q), (struct slice){NULL, 0}, DIGEST_MS, leader_marked,
-                         a) == 0)
-            w->outstanding++;
-        else
-            mem_free(a);
-    }
+    for (unsigned i = 0; i < r->n_peers; i++)
+        if (r->peers[i]->in_config && r->peers[i]->role != RAFT_SPARE)
+            digest_ask(w, r->peers[i]->id, index);
+    digest_wait_add(r, o, index); /* the wait for this node's digest replaces that for the marker */
 }
 
 /* ---- the table ---- */
@@ -420,15 +348,18 @@ void status_self_fill(struct replication *r, struct member_status *m)
                                 .self = true,
                                 .leader = core_is_leader(r),
                                 .reachable = true,
-                                .serving = serving(r),
+                                .serving = !r->syncing && core_leader(r) != 0 && !atomic_load(&r->draining) &&
+                                           r->life == CORE_RUNNING,
                                 .applied = applier_applied(r->applier),
                                 .last = raft_last_index(&r->raft),
                                 .missing = blob_missing_count(r->blobs),
                                 .lost = status_lost(r),
                                 .uptime_ms = clock_steady_ms() - r->started_ms,
-                                .scrub = own_scrub(r),
-                                .clock_ms = clock_wall_ms(),
-                                .load = own_load(r)};
+                                .clock_ms = clock_wall_ms()};
+    pthread_mutex_lock(&r->now_lock);
+    m->scrub = r->now.scrub;
+    m->load = r->load;
+    pthread_mutex_unlock(&r->now_lock);
     m->limits = (struct member_limits){true,
                                        r->c.state_max_bytes,
                                        r->c.message_max_bytes,
@@ -440,20 +371,21 @@ void status_self_fill(struct replication *r, struct member_status *m)
     struct lag lag = lag_of_self(r, clock_steady_ms());
     m->lag_ms = lag.ms;
     m->lag_bytes = lag.bytes;
-    text_copy(m->name, sizeof m->name, slice_str(r->identity.name));
-    text_copy(m->address, sizeof m->address, slice_str(r->advertise));
-    text_copy(m->hostname, sizeof m->hostname, slice_str(r->hostname));
-    text_copy(m->zone, sizeof m->zone, slice_str(r->zone));
-    text_copy(m->version, sizeof m->version, slice_str(MERLION_VERSION));
-    text_copy(m->state, sizeof m->state, slice_str(state_text(r)));
+    member_text_copy(m->name, sizeof m->name, slice_str(r->identity.name));
+    member_text_copy(m->address, sizeof m->address, slice_str(r->advertise));
+    member_text_copy(m->hostname, sizeof m->hostname, slice_str(r->hostname));
+    member_text_copy(m->zone, sizeof m->zone, slice_str(r->zone));
+    member_text_copy(m->version, sizeof m->version, slice_str(MERLION_VERSION));
+    member_text_copy(m->state, sizeof m->state, slice_str(condition_kinds[own_state(r)].code));
 }
 
-static const char *silent_state(const struct peer *p, int64_t now)
+static enum condition_code silent_state(const struct peer *p, int64_t now)
 {
     enum { REDIAL_MS = 3000 };
     if (!p->in_config)
-        return "invited";
-    return p->up ? "no-answer" : p->too_old_ms && now - p->too_old_ms < REDIAL_MS ? "too-old" : "unreachable";
+        return CONDITION_INVITED;
+    const bool is_too_old = p->too_old_ms && now - p->too_old_ms < REDIAL_MS;
+    return p->up ? CONDITION_NO_ANSWER : is_too_old ? CONDITION_TOO_OLD : CONDITION_UNREACHABLE;
 }
 
 static void peer_fill(struct peer *p, struct member_status *m, int64_t now)
@@ -468,24 +400,25 @@ static void peer_fill(struct peer *p, struct member_status *m, int64_t now)
                                 .seen_ms_ago = p->up                                 ? 0
                                                : p->hello.node_id || p->status.known ? now - p->seen_ms
                                                                                      : -1};
-    text_copy(m->address, sizeof m->address, slice_str(p->address));
-    text_copy(m->zone, sizeof m->zone, slice_str(p->status.zone));
-    text_copy(m->version, sizeof m->version, slice_str(p->hello.version));
-    text_copy(m->state, sizeof m->state, slice_str(silent_state(p, now)));
+    member_text_copy(m->address, sizeof m->address, slice_str(p->address));
+    member_text_copy(m->zone, sizeof m->zone, slice_str(p->status.zone));
+    member_text_copy(m->version, sizeof m->version, slice_str(p->hello.version));
+    member_text_copy(m->state, sizeof m->state, slice_str(condition_kinds[silent_state(p, now)].code));
 }
 
-/* The build of one that this node has not met is what it was when another did. */
-static bool record_fill(void *arg, const struct store_member *x)
+static void record_fill(const struct replication *r, struct store_view *v, struct member_status *m)
 {
-    struct member_status *m = member_of(arg, x->id);
-    if (!m)
-        return true;
-    text_copy(m->name, sizeof m->name, x->name);
-    if (m->format == 0) {
-        m->format = x->format_max;
-        text_copy(m->version, sizeof m->version, x->version);
+    struct store_member x;
+    if (store_member_get(v, m->id, &x) != 0)
+        return;
+    member_text_copy(m->name, sizeof m->name, x.name);
+    if (m->format == 0) { /* the build of one that this node has not met is what it was when another did */
+        m->format = x.format_max;
+        member_text_copy(m->version, sizeof m->version, x.version);
     }
-    return true;
+    /* The operator removes [peer] addresses when the member list has the new addresses, so it must not show the overrides themselves. */
+    if (r->c.addresses)
+        member_text_copy(m->address, sizeof m->address, x.address);
 }
 
 /* The last report of a member that has not answered is not shown. */
@@ -512,7 +445,6 @@ static void status_done(struct status_wait *w)
     for (unsigned i = 0; i < w->s->n; i++)
         conditions_fill(w->r, &w->s->members[i], w->s->conditions);
     list_remove(&w->item);
-    w->s->impl = NULL;
     task_post(w->s->home, &w->s->task);
     mem_free(w);
 }
@@ -541,15 +473,6 @@ static bool is_reconfiguring(struct replication *r, struct store_view *v)
     return r->raft.configuration_uncommitted_index > raft_commit_index(&r->raft);
 }
 
-/* The operator removes [peer] addresses when the member list has the new addresses, so it must not show the overrides themselves. */
-static bool recorded_address_fill(void *arg, const struct store_member *x)
-{
-    struct member_status *m = member_of(arg, x->id);
-    if (m)
-        text_copy(m->address, sizeof m->address, x->address);
-    return true;
-}
-
 static void table_fill(struct replication *r, struct replication_status *s)
 {
     struct store_view *v;
@@ -562,15 +485,13 @@ static void table_fill(struct replication *r, struct replication_status *s)
     s->commit = raft_commit_index(&r->raft);
     s->applied = applier_applied(r->applier);
     s->leader = core_leader(r);
-    s->n = 0;
     s->members[s->n++] = member_report_own(r).status;
     for (unsigned i = 0; i < r->n_peers && s->n < REPLICATION_MEMBERS_MAX; i++)
         peer_fill(r->peers[i], &s->members[s->n++], now);
     s->reconfiguring = true;
     if (store_view_open(r->store, &v) == 0) {
-        store_member_each(v, record_fill, s);
-        if (r->c.addresses)
-            store_member_each(v, recorded_address_fill, s);
+        for (unsigned i = 0; i < s->n; i++)
+            record_fill(r, v, &s->members[i]);
         s->reconfiguring = is_reconfiguring(r, v);
         store_view_close(&v);
     }
@@ -607,8 +528,10 @@ static void status_run(struct task *t)
     for (unsigned i = 0; i < r->n_peers; i++)
         if (!last_answer_take(w->s, r->peers[i]))
             w->outstanding += peer_ask(r, r->peers[i], w->serial, (unsigned)timeout, false);
-    if (w->s->digests)
-        marker_ask(w);
+    if (w->s->digests && core_is_leader(r))
+        w->outstanding += proposals_marker(r, (struct origin){0, w->serial}) == 0;
+    else if (w->s->digests)
+        digest_ask(w, core_leader(r), 0);
     outstanding_less(w);
 }
 
@@ -625,8 +548,6 @@ void replication_status(struct replication *r, struct replication_status *s)
     }
     struct status_wait *w = mem_zalloc(sizeof *w);
     *w = (struct status_wait){.task.run = status_run, .r = r, .s = s};
-    list_init(&w->item);
-    s->impl = w;
     task_post(&r->loop.queue, &w->task);
 }
 
@@ -645,24 +566,18 @@ void status_cancel(struct replication *r)
 
 /* ---- now ---- */
 
-static unsigned voters_reachable(struct replication *r)
+/* The voters that this node has a link to, and has heard since then, including itself. */
+static unsigned voters_heard(struct replication *r, int64_t since_ms)
 {
     unsigned n = core_is_voter(r, r->identity.node_id);
     for (unsigned i = 0; i < r->n_peers; i++)
-        n += r->peers[i]->up && core_is_voter(r, r->peers[i]->id);
+        n += r->peers[i]->up && r->peers[i]->role == RAFT_VOTER && r->peers[i]->heard_ms >= since_ms;
     return n;
 }
 
 static bool hears_majority(struct replication *r, int64_t now)
 {
-    const int64_t timeout_ms = 2 * (int64_t)r->c.election_ms;
-    unsigned n = core_is_voter(r, r->identity.node_id);
-    for (unsigned i = 0; i < r->n_peers; i++) {
-        const struct peer *p = r->peers[i];
-        n += p->up && p->role == RAFT_VOTER &&
-             now - p->heard_ms <= (timeout_ms > r->c.dead_after_ms ? timeout_ms : r->c.dead_after_ms);
-    }
-    return n > core_voters(r) / 2;
+    return voters_heard(r, now - i64_max(2 * (int64_t)r->c.election_ms, r->c.dead_after_ms)) > core_voters(r) / 2;
 }
 
 /* Under now_lock. Nothing can be committed without the only voter, so that one misses nothing however long it is paused. */
@@ -693,7 +608,6 @@ static void quorum_loss_update(struct replication *r, int64_t now)
 void status_now_update(struct replication *r)
 {
     int64_t now = clock_steady_ms();
-    unsigned voters = core_voters(r), reachable = voters_reachable(r);
     bool writable = problems_writable(r, now);
     bool stuck = applier_waits(r->applier) || (r->slow.unfit && !r->slow.kept && r->slow.stalled_ms != 0);
     pthread_mutex_lock(&r->now_lock);
@@ -718,8 +632,8 @@ void status_now_update(struct replication *r)
     n->leads_by_transfer = n->term == r->lease.told_term + 1;
     n->commit = raft_commit_index(&r->raft);
     n->role = raft_role(&r->raft);
-    n->voters = voters;
-    n->voters_reachable = reachable;
+    n->voters = core_voters(r);
+    n->voters_reachable = voters_heard(r, INT64_MIN);
     n->oldest_write_ms = raft_guard_oldest_ms(&r->guard);
     pthread_mutex_unlock(&r->now_lock);
 }
