@@ -60,11 +60,10 @@ static void run(struct admin_call *c, bool draining)
 
 ADMIN_COROUTINE(drain)
 {
-    struct stop_risks risks;
     if (admin_is_member(c->host)) {
         if (!admin_status_wait(c, STATUS_WAIT_MS))
             return;
-        (void)stop_verdict_add(c, &risks);
+        (void)stop_verdict_add(c, &(struct stop_risks){});
     }
     run(c, true);
 }
@@ -76,12 +75,11 @@ ADMIN_COROUTINE(undrain)
 
 ADMIN_COROUTINE(ok_to_stop)
 {
-    struct stop_risks risks;
     if (!admin_status_wait(c, STATUS_WAIT_MS))
         return;
     if (c->status.status)
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "this node is joining or stopping");
-    else if (stop_verdict_add(c, &risks))
+    else if (stop_verdict_add(c, &(struct stop_risks){}))
         admin_done(c);
     else
         admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s",

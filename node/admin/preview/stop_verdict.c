@@ -4,6 +4,13 @@
 
 #include <stdio.h>
 
+/* The help of ok-to-stop explains them. The code of STOP_LOCK is the lock's kind. */
+static const char *const codes[STOP_RISKS] = {[STOP_QUORUM] = "quorum",
+                                              [STOP_ZONES] = "zones",
+                                              [STOP_CLIENTS] = "clients",
+                                              [STOP_BODIES] = "bodies",
+                                              [STOP_BALANCER] = "balancer"};
+
 /* A repack takes nothing away, and a maintenance turn is its holder's right to stop. */
 static bool is_at_risk(const struct disruption *lock, const struct member_status *m)
 {
@@ -13,14 +20,13 @@ static bool is_at_risk(const struct disruption *lock, const struct member_status
 
 bool stop_verdict_add(struct admin_call *c, struct stop_risks *risks_r)
 {
-    static const char *const codes[STOP_RISKS] = {"quorum", "zones", "clients", "bodies", "balancer"};
     DISRUPTION(lock);
     const struct member_status *m = stop_member_find(&c->status, admin_arg_string(&c->request, "name"));
     if (!m)
         return false;
     *risks_r = stop_risks_now(c->host->services, &c->status, m);
     if (disruption_read(c->host->services, &lock) == 0 && is_at_risk(&lock, m))
-        (void)snprintf(risks_r->texts[STOP_DRILL], sizeof risks_r->texts[0],
+        (void)snprintf(risks_r->texts[STOP_LOCK], sizeof risks_r->texts[0],
                        "Another node may stop too, because %.200s; see mailctl cluster lock status", lock.why.text);
     bool is_ok = stop_risks_first(risks_r) == NULL;
     json_t *result = admin_result(c);
@@ -30,9 +36,8 @@ bool stop_verdict_add(struct admin_call *c, struct stop_risks *risks_r)
         const char *text = risks_r->texts[i];
         if (!text[0])
             continue;
-        json_array_append_new(
-            json_object_get(result, "risks"),
-            json_pack("{s:s, s:s}", "code", codes[i] ? codes[i] : json_get_text(lock.held, "kind"), "text", text));
+        const char *code = i == STOP_LOCK ? json_get_text(lock.held, "kind") : codes[i];
+        json_array_append_new(json_object_get(result, "risks"), json_pack("{s:s, s:s}", "code", code, "text", text));
         admin_note(result, json_sprintf("%s.", text));
     }
     return true;

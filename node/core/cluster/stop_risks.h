@@ -5,7 +5,8 @@
 #include "node/core/runtime/services.h"
 #include "replication/serving.h"
 
-enum stop_risk { STOP_QUORUM, STOP_ZONES, STOP_CLIENTS, STOP_BODIES, STOP_BALANCER, STOP_DRILL, STOP_RISKS };
+/* The gravest first. */
+enum stop_risk { STOP_QUORUM, STOP_ZONES, STOP_CLIENTS, STOP_BODIES, STOP_BALANCER, STOP_LOCK, STOP_RISKS };
 
 struct stop_risks {
     char texts[STOP_RISKS][320]; /* a sentence without its full stop; "": no such risk */
