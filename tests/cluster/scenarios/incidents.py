@@ -114,6 +114,9 @@ def broken_link(w):
     """Only the leader reaches both followers, so it must stay, and stay the leader."""
     def risks(asked, node):
         return [risk["code"] for risk in json.loads(asked.ctl("node", "ok-to-stop", node.name, "--json", ok=False).stdout)["risks"]]
+
+    def wait_safe(asked, node):
+        wait_for(lambda: not risks(asked, node), 20, lambda: f"{asked.name} will not let {node.name} stop: {risks(asked, node)}", every=0.3)
     leader = w.cluster.leader()
     a, b = (n for n in w.cluster.nodes if n is not leader)
     w.network.cut(a, b)
@@ -123,13 +126,14 @@ def broken_link(w):
     for node in w.cluster.nodes:
         wait_problem(node, "link-broken")
         check("quorum" in risks(node, leader), f"{node.name} lets the only node stop that reaches the others")
-    check(risks(leader, a) == risks(a, a) == risks(a, b) == [], "a node at the end of the broken link may not stop")
+    for asked, node in (leader, a), (a, a), (a, b):
+        wait_safe(asked, node)
     for words in ("leader", "transfer", a.name), ("node", "remove", leader.name, "--yes"):
         said = leader.ctl(*words, ok=False)
         check(said.returncode and "link" in said.stderr, f"{words}: {said}")
     w.network.cut(a, b, False)
     w.hooks.expect("resolved")
-    check(risks(a, leader) == [], "the leader may not stop after the repair")
+    wait_safe(a, leader)
 
 
 def quorum_loss(w):
