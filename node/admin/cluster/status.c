@@ -3,8 +3,8 @@
 
 #include "base/json.h"
 #include "node/admin/storage/storage.h"
-#include "node/core/cluster/forecast.h"
 #include "node/core/cluster/notices.h"
+#include "node/core/cluster/stop_risks.h"
 #include "node/core/cluster/upgrade.h"
 #include "node/core/cluster/zones.h"
 #include "node/operations/monitor/probe.h"
