@@ -35,18 +35,13 @@ struct probe_check {
 
     /* The thread's own, until it has ended. */
     struct libcurl_request curl;
-    struct curl_slist *connect_to, *resolve, *recipients;
-    struct slice upload;
     char download[PROBE_MESSAGE_BYTES_MAX]; /* its beginning, as a string */
     char refusal[PROBE_REASON_MAX];         /* the server's first negative reply */
     int certificate_error;
     bool is_greeted, is_declined; /* the connection; declined: it has been closed because of its greeting */
-    bool is_missing, is_off;
-    enum probe_peer peer;
-    enum probe_path path;
+    struct probe_outcome outcome;
     int status;
     struct err_detail why;
-    int64_t ms;
 };
 
 static int64_t remaining_ms(const struct probe_check *c)
@@ -64,17 +59,15 @@ static void text_append(char *text, size_t size, struct slice more)
 
 /* ---- libcurl's callbacks ---- */
 
-static curl_socket_t socket_open(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
+static curl_socket_t socket_open(void *arg, curlsocktype, struct curl_sockaddr *to)
 {
     struct probe_check *c = arg;
-    (void)purpose;
     c->is_greeted = false;
     return atomic_load(&c->aborted) ? CURL_SOCKET_BAD : probe_socket_open(c, to->family);
 }
 
-static int socket_close(void *arg, curl_socket_t fd)
+static int socket_close(void *, curl_socket_t fd)
 {
-    (void)arg;
     probe_socket_close(fd);
     return 0;
 }
@@ -97,10 +90,9 @@ static int certificate_verify(X509_STORE_CTX *chain, void *arg)
     return 0;
 }
 
-static CURLcode tls_prepare(CURL *easy, void *ctx, void *arg)
+static CURLcode tls_prepare(CURL *, void *ctx, void *arg)
 {
     struct probe_check *c = arg;
-    (void)easy;
     tls_groups_set(ctx);
     SSL_CTX_set_cert_verify_callback(ctx, certificate_verify, c);
     bool ready = SSL_CTX_set1_verify_cert_store(ctx, SSL_CTX_get_cert_store(c->client->trust)) == 1 &&
@@ -130,7 +122,8 @@ static enum probe_peer peer_of(const struct probe_plan *plan, struct slice line)
 
 static bool is_own_cluster(const struct probe_check *c)
 {
-    return c->peer == PROBE_PEER_OWN || (c->peer == PROBE_PEER_UNTAGGED && !c->client->history.needs_tag[c->protocol]);
+    return c->outcome.peer == PROBE_PEER_OWN ||
+           (c->outcome.peer == PROBE_PEER_UNTAGGED && !c->client->history.needs_tag[c->protocol]);
 }
 
 /* Any other server gets no command at all. */
@@ -142,7 +135,7 @@ static size_t reply_received(const char *data, size_t size, size_t n, void *arg)
         text_append(c->refusal, sizeof c->refusal, slice_first(line, slice_find(line, '\r')));
     if (!c->is_greeted) {
         c->is_greeted = true;
-        c->peer = peer_of(&c->client->plan, line);
+        c->outcome.peer = peer_of(&c->client->plan, line);
         c->is_declined = !is_own_cluster(c);
     }
     if (c->is_declined)
@@ -155,7 +148,7 @@ static size_t field_received(const char *data, size_t size, size_t n, void *arg)
     struct probe_check *c = arg;
     struct slice line = slice_make(data, size * n);
     if (slice_istarts(line, SLICE_LITERAL(CLUSTER_TAG_REQUEST_FIELD ":")))
-        c->peer = peer_of(&c->client->plan, line);
+        c->outcome.peer = peer_of(&c->client->plan, line);
     return line.n;
 }
 
@@ -164,15 +157,6 @@ static size_t data_received(const char *data, size_t size, size_t n, void *arg)
     struct probe_check *c = arg;
     text_append(c->download, sizeof c->download, slice_make(data, size * n));
     return size * n;
-}
-
-static size_t data_wanted(char *out, size_t size, size_t n, void *arg)
-{
-    struct probe_check *c = arg;
-    struct slice piece = slice_first(c->upload, size * n);
-    memcpy(out, piece.p, piece.n);
-    c->upload = slice_from(c->upload, piece.n);
-    return piece.n;
 }
 
 /* ---- the connection ---- */
@@ -193,45 +177,40 @@ static enum address_group group_of(const struct probe_check *c, union resolver_a
     return !has_route ? GROUP_REST : address.any.sa_family == AF_INET6 ? GROUP_IPV6 : GROUP_IPV4;
 }
 
-static void host_resolve(struct probe_check *c, struct slice name, struct buf groups[GROUPS])
+static void host_resolve(struct probe_check *c, struct slice name, struct resolver_answer groups[GROUPS])
 {
     struct resolver_answer found;
     char address[INET6_ADDRSTRLEN], *host = mem_strndup(name);
     resolver_wait(host, (struct resolver_wait_options){.abandoned = is_aborted, .arg = c}, &found);
     for (unsigned i = 0; i < found.n; i++) {
-        struct buf *list = &groups[group_of(c, found.addresses[i])];
+        struct resolver_answer *group = &groups[group_of(c, found.addresses[i])];
         resolver_address_text(&found.addresses[i], address);
         const bool is_here = domain_address_is_loopback(address) || inside_machine(address);
-        c->path = is_here || c->path == PROBE_PATH_LOCAL ? PROBE_PATH_LOCAL : PROBE_PATH_REMOTE;
-        buf_printf(list, strchr(address, ':') ? "%s[%s]" : "%s%s", buf_len(list) ? "," : "", address);
+        c->outcome.path = is_here || c->outcome.path == PROBE_PATH_LOCAL ? PROBE_PATH_LOCAL : PROBE_PATH_REMOTE;
+        if (group->n < RESOLVER_ADDRESSES_MAX)
+            group->addresses[group->n++] = found.addresses[i];
     }
     if (found.n == 0)
         err_set(&c->why, 0, "cannot resolve %s: %s", host, found.error);
     mem_free(host);
 }
 
-/* Moves the first n addresses to the end. */
-static void addresses_rotate(struct buf *list, unsigned n)
-{
-    for (struct slice all; n > 0 && (all = buf_slice(list), slice_find(all, ',') < all.n); n--) {
-        struct buf next = {0};
-        buf_append_slice(&next, slice_from(all, slice_find(all, ',') + 1));
-        buf_append_byte(&next, ',');
-        buf_append_slice(&next, slice_first(all, slice_find(all, ',')));
-        buf_close(list);
-        *list = next;
-    }
-}
-
 /* libcurl connects to a placeholder that has these addresses. The URL's host is only for SNI and the Host header. */
-static void addresses_set(struct probe_check *c, struct buf *list)
+static void addresses_set(struct probe_check *c, const struct resolver_answer *group, struct curl_slist **connect_to_r,
+                          struct curl_slist **resolve_r)
 {
-    addresses_rotate(list, c->client->first_address);
-    libcurl_list_add(&c->connect_to, "::server.invalid:");
-    libcurl_list_add(&c->resolve, "server.invalid:%u:%.*s", c->target->port, (int)buf_len(list),
-                     (const char *)buf_slice(list).p);
-    SET(c, CURLOPT_CONNECT_TO, c->connect_to);
-    SET(c, CURLOPT_RESOLVE, c->resolve);
+    struct buf list = {};
+    char address[INET6_ADDRSTRLEN];
+    for (unsigned i = 0; i < group->n; i++) {
+        resolver_address_text(&group->addresses[(c->client->first_address + i) % group->n], address);
+        buf_printf(&list, strchr(address, ':') ? "%s[%s]" : "%s%s", i ? "," : "", address);
+    }
+    libcurl_list_add(connect_to_r, "::server.invalid:");
+    libcurl_list_add(resolve_r, "server.invalid:%u:%.*s", c->target->port, (int)buf_len(&list),
+                     (const char *)buf_slice(&list).p);
+    SET(c, CURLOPT_CONNECT_TO, *connect_to_r);
+    SET(c, CURLOPT_RESOLVE, *resolve_r);
+    buf_close(&list);
 }
 
 static void login_set(struct probe_check *c)
@@ -271,10 +250,10 @@ static void options_set(struct probe_check *c)
 /* The probe cannot log in at a paired cluster, which would pass a user on to this one. */
 static int other_server_judge(struct probe_check *c)
 {
-    if (c->peer == PROBE_PEER_PAIRED)
+    if (c->outcome.peer == PROBE_PEER_PAIRED)
         return 0;
     return err_set(&c->why, ERR_UNAVAILABLE, "%s port %u leads to another %s", c->target->hosts, c->target->port,
-                   c->peer == PROBE_PEER_FOREIGN ? "cluster" : "server");
+                   c->outcome.peer == PROBE_PEER_FOREIGN ? "cluster" : "server");
 }
 
 static int failure_describe(struct probe_check *c, CURLcode result)
@@ -317,34 +296,28 @@ static int request(struct probe_check *c, const char *scheme, const char *path)
 
 /* ---- the protocols. ERR_UNAVAILABLE is the service's failure; any other error is the probe's ---- */
 
-static int message_send(struct probe_check *c, const char *sender, const char *subject)
+/* The subject on the SMTP port differs, so that IMAP cannot take that message for the submitted one. */
+static int message_send(struct probe_check *c)
 {
-    struct buf message = {0};
-    buf_printf(&message, "From: <" PROBE_ADDRESS ">\r\nTo: <" PROBE_ADDRESS ">\r\nSubject: %s\r\n\r\n%s\r\n", subject,
-               c->client->subject);
-    c->upload = buf_slice(&message);
-    libcurl_list_add(&c->recipients, PROBE_ADDRESS);
-    SET(c, CURLOPT_MAIL_FROM, sender);
-    SET(c, CURLOPT_MAIL_RCPT, c->recipients);
+    const struct probe_client *client = c->client;
+    const bool is_inbound = c->protocol == PROBE_SMTP;
+    char sender[sizeof client->sender.text + sizeof PROBE_SENDER_DOMAIN], message[256];
+    (void)snprintf(sender, sizeof sender, "%s" PROBE_SENDER_DOMAIN, client->sender.text);
+    (void)snprintf(message, sizeof message,
+                   "From: <" PROBE_ADDRESS ">\r\nTo: <" PROBE_ADDRESS ">\r\nSubject: %s\r\n\r\n%s\r\n",
+                   is_inbound && !client->names_inbound ? "inbound" : client->subject, client->subject);
+    FILE *upload = fmemopen(message, strlen(message), "r");
+    if (!upload)
+        mem_lacking(0);
+    static char recipient[] = PROBE_ADDRESS;
+    static const struct curl_slist recipients = {.data = recipient};
+    SET(c, CURLOPT_MAIL_FROM, is_inbound ? sender : PROBE_ADDRESS);
+    SET(c, CURLOPT_MAIL_RCPT, &recipients);
     SET(c, CURLOPT_UPLOAD, 1L);
-    SET(c, CURLOPT_READFUNCTION, data_wanted);
-    SET(c, CURLOPT_READDATA, c);
-    int rc = request(c, "smtp", "merlion.invalid"); /* the name for EHLO */
-    buf_close(&message);
+    SET(c, CURLOPT_READDATA, upload);
+    const int rc = request(c, "smtp", "merlion.invalid"); /* the name for EHLO */
+    (void)fclose(upload);
     return rc;
-}
-
-static int submission_check(struct probe_check *c)
-{
-    return message_send(c, PROBE_ADDRESS, c->client->subject);
-}
-
-/* Its subject differs, so that IMAP cannot take it for the submitted message. */
-static int smtp_check(struct probe_check *c)
-{
-    char sender[sizeof c->client->sender.text + sizeof PROBE_SENDER_DOMAIN];
-    (void)snprintf(sender, sizeof sender, "%s" PROBE_SENDER_DOMAIN, c->client->sender.text);
-    return message_send(c, sender, c->client->names_inbound ? c->client->subject : "inbound");
 }
 
 static int imap_check(struct probe_check *c)
@@ -357,14 +330,14 @@ static int imap_check(struct probe_check *c)
     if (rc || !c->submitted || c->is_declined)
         return rc;
     const char *uids = strstr(c->download, found);
-    c->is_missing = !uids;
+    c->outcome.is_missing = !uids;
     if (!uids)
         return err_set(&c->why, ERR_UNAVAILABLE, "the submitted message is not in INBOX");
     (void)snprintf(text, sizeof text, "INBOX;UID=%lu;SECTION=TEXT", strtoul(uids + strlen(found), NULL, 10));
     SET(c, CURLOPT_CUSTOMREQUEST, (const char *)NULL);
     rc = request(c, "imap", text);
-    c->is_missing = rc == 0 && !c->is_declined && !strstr(c->download, c->client->subject);
-    if (c->is_missing)
+    c->outcome.is_missing = rc == 0 && !c->is_declined && !strstr(c->download, c->client->subject);
+    if (c->outcome.is_missing)
         return err_set(&c->why, ERR_UNAVAILABLE, "the fetched message differs from the submitted one");
     return rc;
 }
@@ -398,9 +371,9 @@ static int dav_check(struct probe_check *c)
     enum { MULTI_STATUS = 207, METHOD_NOT_ALLOWED = 405 };
     SET(c, CURLOPT_CUSTOMREQUEST, "OPTIONS");
     int rc = https_check(c);
-    c->is_off = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE) == METHOD_NOT_ALLOWED &&
-                (c->peer == PROBE_PEER_OWN || c->peer == PROBE_PEER_PAIRED);
-    if (c->is_off)
+    c->outcome.is_off = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE) == METHOD_NOT_ALLOWED &&
+                        (c->outcome.peer == PROBE_PEER_OWN || c->outcome.peer == PROBE_PEER_PAIRED);
+    if (c->outcome.is_off)
         return 0;
     if (rc || !is_own_cluster(c))
         return rc;
@@ -408,58 +381,46 @@ static int dav_check(struct probe_check *c)
     SET(c, CURLOPT_CUSTOMREQUEST, "PROPFIND");
     rc = request(c, "http", "dav/");
     long status = libcurl_info(&c->curl, CURLINFO_RESPONSE_CODE);
-    return rc || status == MULTI_STATUS || c->peer == PROBE_PEER_PAIRED ? rc : status_refuse(c, status);
+    return rc || status == MULTI_STATUS || c->outcome.peer == PROBE_PEER_PAIRED ? rc : status_refuse(c, status);
 }
 
 /* ---- the thread ---- */
 
-static int session_run(struct probe_check *c, struct buf *addresses)
+/* family: begins the reason of a failure. */
+static int session_run(struct probe_check *c, const struct resolver_answer *group, const char *family)
 {
     static int (*const checks[PROBE_PROTOCOLS])(struct probe_check * c) = {
-        [PROBE_SUBMISSION] = submission_check, [PROBE_IMAP] = imap_check, [PROBE_POP3] = pop3_check,
-        [PROBE_HTTPS] = https_check,           [PROBE_SMTP] = smtp_check, [PROBE_DAV] = dav_check};
+        [PROBE_SUBMISSION] = message_send, [PROBE_IMAP] = imap_check,   [PROBE_POP3] = pop3_check,
+        [PROBE_HTTPS] = https_check,       [PROBE_SMTP] = message_send, [PROBE_DAV] = dav_check};
+    struct curl_slist *connect_to = nullptr, *resolve = nullptr;
     c->refusal[0] = 0;
     c->is_declined = false;
-    c->peer = PROBE_PEER_UNTAGGED;
+    c->outcome.peer = PROBE_PEER_UNTAGGED;
     libcurl_request_begin(&c->curl, "merlion-probe");
     options_set(c);
-    addresses_set(c, addresses);
-    int rc = checks[c->protocol](c);
+    addresses_set(c, group, &connect_to, &resolve);
+    const int rc = checks[c->protocol](c);
     libcurl_request_close(&c->curl);
-    curl_slist_free_all(c->connect_to);
-    curl_slist_free_all(c->resolve);
-    curl_slist_free_all(c->recipients);
-    c->connect_to = c->resolve = c->recipients = NULL;
-    return rc;
-}
-
-static int groups_run(struct probe_check *c, struct buf groups[GROUPS])
-{
-    const bool has_ipv4 = buf_len(&groups[GROUP_IPV4]) > 0, has_ipv6 = buf_len(&groups[GROUP_IPV6]) > 0;
-    if (!has_ipv4 || !has_ipv6) {
-        struct buf *only = &groups[has_ipv4 ? GROUP_IPV4 : has_ipv6 ? GROUP_IPV6 : GROUP_REST];
-        return buf_len(only) > 0 ? session_run(c, only) : ERR_UNAVAILABLE;
-    }
-    for (unsigned i = GROUP_IPV4; i <= GROUP_IPV6; i++) {
-        const int rc = session_run(c, &groups[i]);
-        const struct err_detail why = c->why;
-        if (rc)
-            return err_set(&c->why, rc, "over %s: %s", i == GROUP_IPV4 ? "IPv4" : "IPv6", why.text);
-    }
-    return 0;
+    curl_slist_free_all(connect_to);
+    curl_slist_free_all(resolve);
+    const struct err_detail why = c->why;
+    return err_set(&c->why, rc, "%s%s", family, why.text);
 }
 
 static void *check_run(void *arg)
 {
     struct probe_check *c = arg;
-    struct buf groups[GROUPS] = {};
+    struct resolver_answer groups[GROUPS] = {};
     pthread_setname_np(pthread_self(), "probe");
     for (struct slice rest = slice_str(c->target->hosts), host; (host = slice_word(&rest)).n > 0;)
         host_resolve(c, host, groups);
-    c->status = groups_run(c, groups);
-    c->ms = clock_steady_ms() - c->began_ms;
-    for (unsigned i = 0; i < GROUPS; i++)
-        buf_close(&groups[i]);
+    const struct resolver_answer *ipv4 = &groups[GROUP_IPV4], *ipv6 = &groups[GROUP_IPV6];
+    const struct resolver_answer *first = ipv4->n ? ipv4 : ipv6->n ? ipv6 : &groups[GROUP_REST];
+    const bool has_both = ipv4->n && ipv6->n;
+    c->status = first->n ? session_run(c, first, has_both ? "over IPv4: " : "") : ERR_UNAVAILABLE;
+    if (has_both && c->status == 0)
+        c->status = session_run(c, ipv6, "over IPv6: ");
+    c->outcome.ms = clock_steady_ms() - c->began_ms;
     atomic_store(&c->ended, true);
     return NULL;
 }
@@ -467,12 +428,12 @@ static void *check_run(void *arg)
 struct probe_check *probe_check_start(struct probe_client *client, enum probe_protocol protocol, bool submitted)
 {
     ENSURE(!libcurl_load());
-    struct probe_check *c = mem_zalloc(sizeof *c);
-    c->client = client;
-    c->target = &client->plan.targets[protocol];
-    c->protocol = protocol;
-    c->submitted = submitted;
-    c->began_ms = clock_steady_ms();
+    struct probe_check *c = mem_alloc(sizeof *c);
+    *c = (struct probe_check){.client = client,
+                              .target = &client->plan.targets[protocol],
+                              .protocol = protocol,
+                              .submitted = submitted,
+                              .began_ms = clock_steady_ms()};
     c->has_thread = pthread_create(&c->thread, NULL, check_run, c) == 0;
     if (!c->has_thread) {
         c->status = err_set(&c->why, ERR_NOMEM, "cannot start a thread");
@@ -503,12 +464,8 @@ struct probe_outcome probe_check_end(struct probe_check **check)
         check_abort(c);
     if (c->has_thread)
         pthread_join(c->thread, NULL);
-    struct probe_outcome o = {.result.state = c->is_off ? PROBE_NOT_MEASURED : PROBE_UP,
-                              .peer = c->peer,
-                              .path = c->path,
-                              .ms = c->ms,
-                              .is_missing = c->is_missing,
-                              .is_off = c->is_off};
+    struct probe_outcome o = c->outcome;
+    o.result.state = o.is_off ? PROBE_NOT_MEASURED : PROBE_UP;
     if (c->status) {
         o.result.state = c->status == ERR_UNAVAILABLE ? PROBE_DOWN : PROBE_NOT_MEASURED;
         text_append(o.result.reason, sizeof o.result.reason, slice_str(c->why.text));

@@ -17,8 +17,7 @@ struct probe_client {
     int64_t timeout_ms; /* of each check */
     SSL_CTX *trust;
     bool accepts_self_signed; /* for any name */
-    bool
-        needs_each_family; /* IPv4 and IPv6 are checked in turn, as far as the target has them and this machine has a route */
+    bool needs_each_family;   /* IPv4 and IPv6 are checked in turn, where this machine has a route */
     /* For the failover drill. */
     int64_t connect_timeout_ms; /* 0: only timeout_ms */
     unsigned first_address;     /* the index of the address to try first, modulo their number */
