@@ -1,18 +1,45 @@
 #include "node/operations/readiness/self_test.h"
 
+#include "base/base64.h"
 #include "base/clock.h"
+#include "base/probe_account.h"
 #include "io/pem.h"
-#include "node/transport/domain/access.h"
-#include "node/operations/readiness/dialog.h"
-#include "node/operations/readiness/listener_match.h"
-#include "node/core/settings/settings.h"
+#include "io/resolver.h"
+#include "io/stream.h"
 #include "node/core/runtime/tls_groups.h"
+#include "node/core/settings/settings.h"
+#include "node/frontend/listener/probe_sockets.h"
+#include "node/identity/auth/probe_login.h"
+#include "node/operations/readiness/listener_match.h"
+#include "node/transport/domain/access.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <inttypes.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
-enum { TURN_MS = 5000, RETRY_MS = 1000, FAILURES_MIN = 2 };
+enum { TURN_MS = 5000, RETRY_MS = 1000, FAILURES_MIN = 2, TIMEOUT_MS = 5000, LINGER_MS = 100 };
+
+/* One client session with a listener: greeting, TLS, login and a delivery, as far as the protocol has them. The listener neither logs
+ * nor counts it. libcurl, which the probe uses, lacks ManageSieve and LMTP, and would need a thread. */
+struct dialog {
+    const struct listener_config *listener;
+    SSL_CTX *tls;                /* it does not verify */
+    char name[256];              /* for SNI */
+    struct probe_token password; /* empty: no login */
+    bool has_account;            /* the probe's mailbox exists */
+    struct stream *stream;
+    const struct step *step;
+    int fd;
+    int64_t began_ms;
+    /* Inconclusive: the node is busy or slow, which clients can cause. */
+    enum outcome { IDLE, RUNNING, PASSED, FAILED, INCONCLUSIVE } outcome;
+    char why[120];          /* of a failure; printable ASCII */
+    STACK_OF(X509) * chain; /* that the listener showed, or NULL */
+};
 
 struct listener_result {
     bool is_wanted;
@@ -27,13 +54,178 @@ struct self_test {
     uv_loop_t *loop;
     SSL_CTX *tls; /* made at its first use */
     struct dialog dialog;
-    bool is_running, checks_name, accepts_hostname, can_write;
+    bool checks_name, accepts_hostname, can_write;
     unsigned current, turn;
     int64_t turn_ms, retry_ms;
     struct listener_result listeners[CONFIG_LISTENERS_MAX];
     uint32_t certificate_seen, certificate_failed; /* bits of tests: in the last handshake, and in the last two */
     int64_t certificate_ms;
 };
+
+/* ---- the dialog ---- */
+
+enum step_kind {
+    ALWAYS,
+    STARTTLS,   /* only where the listener has it; the handshake follows the reply */
+    AFTER_TLS,  /* only after STARTTLS */
+    LOGIN,      /* the credentials follow the command */
+    POP3_LOGIN, /* likewise, but it opens the mailbox */
+    MAIL,       /* needs a login and the mailbox */
+    MESSAGE,    /* likewise; a unique text and the final dot follow the command */
+};
+
+/* Replies are patterns of fnmatch(3). */
+struct step {
+    enum step_kind kind;
+    const char *command; /* NULL: the server speaks unasked */
+    const char *reply;   /* NULL: the end */
+};
+
+#define SMTP_OPENING(hello)                                                                                            \
+    {ALWAYS, NULL, "220 *"}, {ALWAYS, hello " merlion.invalid", "250 *"}, {STARTTLS, "STARTTLS", "220 *"},             \
+    {                                                                                                                  \
+        AFTER_TLS, hello " merlion.invalid", "250 *"                                                                   \
+    }
+#define STEPS(...) ((const struct step[]){__VA_ARGS__, {0}})
+
+static const struct {
+    const char *continuation; /* a line of a reply that is not its last */
+    const struct step *steps;
+} protocols[LISTENER_PROTOCOLS] = {
+    [LISTENER_IMAP] = {"\\* [!B]*", STEPS({ALWAYS, NULL, "\\* OK *"}, {STARTTLS, "t STARTTLS", "t OK*"},
+                                          {LOGIN, "t AUTHENTICATE PLAIN ", "t OK*"}, {ALWAYS, "t LOGOUT", "\\* BYE*"})},
+    [LISTENER_POP3] = {"", STEPS({ALWAYS, NULL, "+OK*"}, {STARTTLS, "STLS", "+OK*"},
+                                 {POP3_LOGIN, "AUTH PLAIN ", "+OK*"}, {ALWAYS, "QUIT", "+OK*"})},
+    [LISTENER_RELAY] = {"2?0-*", STEPS(SMTP_OPENING("EHLO"), {ALWAYS, "QUIT", "221 *"})},
+    [LISTENER_LMTP] = {"2?0-*", STEPS(SMTP_OPENING("LHLO"), {ALWAYS, "QUIT", "221 *"})},
+    [LISTENER_SUBMISSION] = {"2?0-*",
+                             STEPS(SMTP_OPENING("EHLO"), {LOGIN, "AUTH PLAIN ", "235 *"},
+                                   {MAIL, "MAIL FROM:<" PROBE_ADDRESS ">", "250 *"},
+                                   {MAIL, "RCPT TO:<" PROBE_ADDRESS ">", "250 *"}, {MAIL, "DATA", "354 *"},
+                                   {MESSAGE, "From: <" PROBE_ADDRESS ">\r\nSubject: Self-test\r\n\r\n", "250 *"},
+                                   {ALWAYS, "QUIT", "221 *"})},
+    [LISTENER_SIEVE] = {"\"*", STEPS({ALWAYS, NULL, "OK*"}, {STARTTLS, "STARTTLS", "OK*"}, {AFTER_TLS, NULL, "OK*"},
+                                     {ALWAYS, "LOGOUT", "OK*"})},
+    [LISTENER_WEB] = {"", STEPS({ALWAYS, "HEAD / HTTP/1.1\r\nHost: merlion.invalid\r\nConnection: close\r\n",
+                                 "HTTP/1.1 [234]*"})},
+};
+
+static void dialog_end(struct dialog *d, enum outcome outcome, const char *why)
+{
+    d->outcome = outcome;
+    (void)snprintf(d->why, sizeof d->why, "%s", why);
+    for (char *p = d->why; *p; p++)
+        if (*p < ' ' || *p > '~')
+            *p = '?';
+    if (d->stream)
+        stream_close(d->stream, outcome == PASSED ? LINGER_MS : 0);
+    if (d->fd >= 0)
+        probe_socket_close(d->fd);
+    d->stream = NULL;
+    d->fd = -1;
+    mem_wipe(&d->password, sizeof d->password);
+}
+
+static bool step_applies(const struct dialog *d)
+{
+    enum step_kind kind = d->step->kind;
+    if (kind == STARTTLS || kind == AFTER_TLS)
+        return d->listener->tls == LISTENER_TLS_STARTTLS;
+    return kind == ALWAYS ||
+           (d->password.text[0] && d->listener->tls != LISTENER_TLS_NONE && (kind == LOGIN || d->has_account));
+}
+
+static void command_send(struct dialog *d)
+{
+    struct buf out = {0}, plain = {0};
+    uint64_t unique;
+    buf_append_str(&out, d->step->command);
+    if (d->step->kind == LOGIN || d->step->kind == POP3_LOGIN) {
+        buf_printf(&plain, "%c" PROBE_ADDRESS "%c%s", 0, 0, d->password.text);
+        base64_encode(buf_slice(&plain), &out);
+    } else if (d->step->kind == MESSAGE) {
+        random_bytes(&unique, sizeof unique);
+        buf_printf(&out, "%016" PRIx64 "\r\n.", unique);
+    }
+    buf_append_str(&out, "\r\n");
+    stream_write(d->stream, buf_slice(&out));
+    buf_wipe(&plain);
+    buf_wipe(&out);
+}
+
+static void step_begin(struct dialog *d)
+{
+    while (d->step->reply && !step_applies(d))
+        d->step++;
+    if (!d->step->reply)
+        dialog_end(d, PASSED, "");
+    else if (d->step->command)
+        command_send(d);
+}
+
+static void tls_begin(struct dialog *d)
+{
+    if (stream_tls_connect(d->stream, d->tls, d->name))
+        dialog_end(d, INCONCLUSIVE, "cannot start TLS");
+}
+
+/* 452 and 421 mean that clients have used up something, or that the node is stopping. */
+static void line_read(struct dialog *d, const char *line)
+{
+    char why[sizeof d->why];
+    if (fnmatch(d->step->reply, line, 0) == 0) {
+        if (d->step++->kind == STARTTLS)
+            tls_begin(d);
+        else
+            step_begin(d);
+    } else if (fnmatch(protocols[d->listener->protocol].continuation, line, 0) != 0) {
+        (void)snprintf(why, sizeof why, "it replied \"%.80s\"", line);
+        bool is_busy = strncmp(line, "452", 3) == 0 || strncmp(line, "421", 3) == 0;
+        dialog_end(d, is_busy ? INCONCLUSIVE : FAILED, why);
+    }
+}
+
+static size_t on_read(void *arg, struct slice in)
+{
+    struct dialog *d = arg;
+    size_t used = 0;
+    for (size_t n; d->stream && (n = slice_find(slice_from(in, used), '\n')) < in.n - used; used += n + 1) {
+        char line[100];
+        (void)snprintf(line, sizeof line, "%.*s", (int)(n ? n - 1 : 0), (const char *)in.p + used);
+        line_read(d, line);
+    }
+    return used;
+}
+
+static void on_tls_ready(void *arg)
+{
+    struct dialog *d = arg;
+    STACK_OF(X509) *chain = SSL_get_peer_cert_chain(stream_ssl(d->stream));
+    d->chain = chain ? X509_chain_up_ref(chain) : NULL;
+    step_begin(d);
+}
+
+static void on_closed(void *arg, int status, const char *why)
+{
+    dialog_end(arg, FAILED, status ? why : "it closed the connection");
+}
+
+/* The socket stays registered as the probe's, so the stream gets a duplicate. */
+static struct stream *stream_open(struct dialog *d, uv_loop_t *loop)
+{
+    static const struct stream_events events = {.read = on_read, .tls_ready = on_tls_ready, .closed = on_closed};
+    union resolver_address to;
+    if (!resolver_address_parse(listener_is_wildcard(d->listener) ? "127.0.0.1" : d->listener->address, &to))
+        return NULL;
+    to = resolver_address_with_port(to, d->listener->port);
+    d->fd = probe_socket_open(d, to.any.sa_family);
+    if (d->fd < 0 || fcntl(d->fd, F_SETFL, O_NONBLOCK) != 0 ||
+        (connect(d->fd, &to.any, to.any.sa_family == AF_INET ? sizeof to.four : sizeof to.six) != 0 &&
+         errno != EINPROGRESS))
+        return NULL;
+    int copy = fcntl(d->fd, F_DUPFD_CLOEXEC, 0);
+    return copy < 0 ? NULL : stream_adopt(loop, copy, SLICE_LITERAL(""), &events, d);
+}
 
 /* ---- the certificate ---- */
 
@@ -98,17 +290,28 @@ static void session_start(struct self_test *t, const struct node_configs *all, u
     if (store_view_open(t->services->store, &v))
         return;
     t->checks_name = access_get(t->services, v, &access, &is_named) == 0 && is_named;
-    t->dialog = (struct dialog){.listener = &t->config->listeners[listener].listener,
-                                .tls = tls_get(t),
-                                .has_account = t->can_write && setting_equals(v, SETTING_PROBE, "yes")};
+    struct dialog *d = &t->dialog;
+    const struct listener_config *l = &t->config->listeners[listener].listener;
+    *d = (struct dialog){.listener = l,
+                         .tls = tls_get(t),
+                         .has_account = t->can_write && setting_equals(v, SETTING_PROBE, "yes"),
+                         .step = protocols[l->protocol].steps,
+                         .fd = -1,
+                         .began_ms = clock_steady_ms(),
+                         .outcome = RUNNING};
     store_view_close(&v);
-    (void)snprintf(t->dialog.name, sizeof t->dialog.name, "%s", t->checks_name ? access.host : t->config->hostname);
+    (void)snprintf(d->name, sizeof d->name, "%s", t->checks_name ? access.host : t->config->hostname);
+    d->password = probe_token_make(t->services, PROBE_TOKEN_PASSWORD);
     t->accepts_hostname = t->checks_name && drift_names_another_node(all, access.host);
-    t->dialog.password = probe_token_make(t->services, PROBE_TOKEN_PASSWORD);
     t->listeners[listener].is_wanted = false;
     t->current = listener;
-    t->is_running = true;
-    dialog_start(&t->dialog, t->loop);
+    d->stream = stream_open(d, t->loop);
+    if (!d->stream)
+        dialog_end(d, INCONCLUSIVE, "cannot open a socket");
+    else if (l->tls == LISTENER_TLS_IMPLICIT)
+        tls_begin(d);
+    else
+        step_begin(d);
 }
 
 static void session_judge(struct self_test *t)
@@ -122,18 +325,19 @@ static void session_judge(struct self_test *t)
         t->certificate_seen = failed;
         t->certificate_ms = d->began_ms;
     }
-    if (d->outcome == DIALOG_INCONCLUSIVE)
+    if (d->outcome == INCONCLUSIVE)
         return;
-    r->failures = d->outcome == DIALOG_FAILED ? r->failures + 1 : 0;
+    r->failures = d->outcome == FAILED ? r->failures + 1 : 0;
     r->tested_ms = d->began_ms;
     memcpy(r->why, d->why, sizeof r->why);
 }
 
-static void session_end(struct self_test *t)
+static void dialog_close(struct dialog *d)
 {
-    if (t->is_running)
-        dialog_close(&t->dialog);
-    t->is_running = false;
+    if (d->outcome == RUNNING)
+        dialog_end(d, INCONCLUSIVE, "aborted");
+    sk_X509_pop_free(d->chain, X509_free);
+    *d = (struct dialog){};
 }
 
 static void schedule(struct self_test *t, const struct node_configs *all)
@@ -149,7 +353,7 @@ static void schedule(struct self_test *t, const struct node_configs *all)
         for (unsigned i = 0; i < n; i++)
             t->listeners[i].is_wanted |= t->listeners[i].failures > 0;
     }
-    for (unsigned i = 1; i <= n && !t->is_running; i++)
+    for (unsigned i = 1; i <= n && t->dialog.outcome == IDLE; i++)
         if (t->listeners[(t->current + i) % n].is_wanted)
             session_start(t, all, (t->current + i) % n);
 }
@@ -158,11 +362,14 @@ void self_test_tick(struct self_test *t, const struct node_configs *all, unsigne
 {
     const bool can_run = (duties & DUTIES_CLIENTS) != 0;
     t->can_write = (duties & DUTIES_WRITE) != 0;
-    if (t->is_running && can_run && !dialog_poll(&t->dialog))
-        return;
-    if (t->is_running && can_run)
+    if (can_run && t->dialog.outcome == RUNNING) {
+        if (clock_steady_ms() - t->dialog.began_ms < TIMEOUT_MS)
+            return;
+        dialog_end(&t->dialog, INCONCLUSIVE, "no answer");
+    }
+    if (can_run && t->dialog.outcome != IDLE)
         session_judge(t);
-    session_end(t);
+    dialog_close(&t->dialog);
     if (can_run && t->config->listener_n > 0)
         schedule(t, all);
 }
@@ -212,10 +419,8 @@ int64_t self_test_result(const struct self_test *t, enum test test, struct fault
 
 struct self_test *self_test_new(struct services *s, const struct config *c, uv_loop_t *loop)
 {
-    struct self_test *t = mem_zalloc(sizeof *t);
-    t->services = s;
-    t->config = c;
-    t->loop = loop;
+    struct self_test *t = mem_alloc(sizeof *t);
+    *t = (struct self_test){.services = s, .config = c, .loop = loop};
     self_test_repeat(t);
     return t;
 }
@@ -224,7 +429,7 @@ void self_test_free(struct self_test **t)
 {
     if (!*t)
         return;
-    session_end(*t);
+    dialog_close(&(*t)->dialog);
     SSL_CTX_free((*t)->tls);
     mem_free(*t);
     *t = NULL;
