@@ -3,7 +3,6 @@
 #include "node/admin/steps.h"
 #include "node/operations/drill/record.h"
 #include "node/operations/monitor/uptime_record.h"
-#include "node/operations/monitor/uptime_requests.h"
 #include "node/operations/monitor/uptime_store.h"
 #include "protocol/admin/date.h"
 #include "protocol/admin/duration.h"
@@ -128,7 +127,6 @@ static bool report_work(void *arg, struct store_view *v)
     for (unsigned i = 0; i < j->pending.answer_n; i++)
         uptime_series_merge(&series, buf_slice(&j->pending.answers[i].bytes));
     j->result = uptime_report(buf_slice(&series), &j->query);
-    json_object_set_new(j->result, "requests", uptime_requests_report(buf_slice(&series), &j->query));
     json_object_set_new(j->result, "failover_drills", drills_report(v, &j->query));
     json_object_set_new(j->result, "time_zone", admin_text(slice_str(j->zone)));
     json_object_set_new(j->result, "server",

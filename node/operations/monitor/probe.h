@@ -40,6 +40,14 @@ struct probe_sample {
     } results[PROBE_PROTOCOLS];
 };
 
+static inline bool probe_sample_has(const struct probe_sample *s, enum probe_state state)
+{
+    for (unsigned p = 0; p < PROBE_PROTOCOLS; p++)
+        if (s->results[p].state == state)
+            return true;
+    return false;
+}
+
 struct config;
 struct json_t;
 struct loop;

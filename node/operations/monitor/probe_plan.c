@@ -39,9 +39,8 @@ static bool is_host(struct slice word)
     return resolver_address_parse(text, &address) || access_parse(word, &name, &e) == 0;
 }
 
-int probe_via_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int probe_via_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
-    (void)v;
     if (slice_eq(value, SLICE_LITERAL(VIA_LOCAL)))
         return 0;
     if (value.n >= PROBE_HOSTS_SIZE)
@@ -167,10 +166,15 @@ void probe_plan_clusters_read(const struct services *s, struct store_view *v, st
         plan->paired[i] = pairs[i].peer.cluster;
 }
 
+int64_t probe_interval_ms(struct store_view *v)
+{
+    const uint64_t interval_s = setting_number(v, SETTING_PROBE_INTERVAL_S, PROBE_INTERVAL_S_MAX);
+    return (int64_t)(interval_s ? interval_s : 1) * 1000;
+}
+
 void probe_plan_read(const struct services *s, const struct config *c, struct store_view *v, struct probe_plan *plan_r)
 {
-    uint64_t interval_s = setting_number(v, SETTING_PROBE_INTERVAL_S, PROBE_INTERVAL_S_MAX);
-    *plan_r = (struct probe_plan){.interval_ms = (int64_t)(interval_s ? interval_s : 1) * 1000};
+    *plan_r = (struct probe_plan){.interval_ms = probe_interval_ms(v)};
     if (!setting_equals(v, SETTING_PROBE, "yes")) {
         plan_r->obstacle = "the probe is off; turn it on with mailctl settings set probe yes";
     } else if (!c->clients) {

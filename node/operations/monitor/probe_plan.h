@@ -26,6 +26,7 @@ struct probe_plan {
     uint64_t cluster, paired[PAIR_PEERS_MAX]; /* IDs; the rest is 0 */
 };
 
+int64_t probe_interval_ms(struct store_view *v);
 void probe_plan_read(const struct services *s, const struct config *c, struct store_view *v, struct probe_plan *plan_r);
 /* Adds the IDs, which only a round needs. */
 void probe_plan_clusters_read(const struct services *s, struct store_view *v, struct probe_plan *plan);

@@ -3,12 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/writes.h"
-#include "node/operations/monitor/uptime_alarm.h"
-#include "node/operations/monitor/uptime_events.h"
-#include "node/operations/monitor/uptime_file.h"
-#include "node/operations/monitor/uptime_record.h"
-#include "node/operations/monitor/uptime_requests.h"
-#include "node/operations/monitor/uptime_sample.h"
+#include "node/operations/monitor/uptime_burn.h"
 #include "node/operations/monitor/uptime_store.h"
 
 enum {
@@ -28,7 +23,7 @@ struct uptime {
 
     /* The main thread's. */
     bool is_running;
-    struct uptime_alarm *alarm;
+    struct uptime_alarm alarm;
     int64_t clock_offset_ms; /* at the last sample */
     int64_t stepped_s;       /* the time to which trusted time last stepped forward */
     int64_t sample_start_s;  /* of the last sample that had the cluster's time; INT64_MAX: none yet */
@@ -47,12 +42,12 @@ struct uptime {
     uint64_t situation; /* at the last complete replication */
     int64_t replicated_ms;
     int save_status, replicate_status;
+    _Atomic bool is_probing;
 
     pthread_mutex_t lock; /* for the rest */
     struct uptime_file pending;
     bool is_dirty;
     struct uptime_requests requests;
-    bool counts_requests;
 };
 
 /* ---- the pending records: any thread ---- */
@@ -80,7 +75,7 @@ static void requests_add(struct uptime *u)
 {
     int64_t now_s = replication_clock_ms(u->services->replication) / 1000;
     pthread_mutex_lock(&u->lock);
-    uptime_requests_record(&u->requests, now_s, u->counts_requests ? &u->pending.series : NULL);
+    uptime_requests_record(&u->requests, now_s, u->is_probing ? &u->pending.series : NULL);
     pthread_mutex_unlock(&u->lock);
 }
 
@@ -205,16 +200,13 @@ static int writer_run(struct background_job *job)
     int rc = store_view_open(u->services->store, &v);
     if (rc)
         return rc;
-    bool is_probing = setting_equals(v, SETTING_PROBE, "yes");
+    u->is_probing = setting_equals(v, SETTING_PROBE, "yes");
     bool can_write = now.writable && now.clock_known;
     uint64_t situation = situation_of(v, &now);
-    pthread_mutex_lock(&u->lock);
-    u->counts_requests = is_probing;
-    pthread_mutex_unlock(&u->lock);
     store_view_close(&v);
     requests_add(u);
     uptime_events_poll(&u->events, u->services, &now, &events);
-    if (is_probing)
+    if (u->is_probing)
         pending_add(u, &events);
     else
         gap_explain(u, "the probe was off");
@@ -251,7 +243,7 @@ static bool is_dated_reliably(struct uptime *u, const struct probe_sample *s, bo
 {
     struct replication *r = u->services->replication;
     if (!clock_known)
-        return uptime_sample_has(s, PROBE_DOWN) && u->pending.measured_s && s->time_ms / 1000 >= u->pending.measured_s;
+        return probe_sample_has(s, PROBE_DOWN) && u->pending.measured_s && s->time_ms / 1000 >= u->pending.measured_s;
     int64_t trusted_ms = replication_trusted_ms(r);
     int64_t offset_ms = trusted_ms - clock_steady_ms();
     bool has_jumped = replication_clock_jump_ms(r) != 0 || s->time_ms > trusted_ms + CLOCK_STEP_MS;
@@ -300,8 +292,8 @@ static void sampled(void *arg, const struct probe_sample *sample)
     if (u->outbound)
         uptime_series_add_run(&series, s.time_ms / 1000, end_s, (uint32_t)u->outbound << UPTIME_OUTBOUND_SHIFT, "");
     pending_add(u, &series);
-    uptime_alarm_sample(u->alarm, &s);
-    if (!uptime_sample_has(&s, PROBE_DOWN) || u->failure_n == FAILURES_MAX)
+    uptime_alarm_sample(&u->alarm, &s);
+    if (!probe_sample_has(&s, PROBE_DOWN) || u->failure_n == FAILURES_MAX)
         return;
     u->failures[u->failure_n++] = s;
     if (u->failure_n == 1)
@@ -328,11 +320,14 @@ static void asked(void *arg, struct asked *a)
 struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe *probe, struct health_report *health,
                           struct questions *questions)
 {
-    struct uptime *u = mem_zalloc(sizeof *u);
-    *u = (struct uptime){
-        .services = s, .data_dir = data_dir, .probe = probe, .health = health, .request.done = health_got};
-    pthread_mutex_init(&u->lock, NULL);
-    u->alarm = uptime_alarm_new(s, questions);
+    struct uptime *u = mem_alloc(sizeof *u);
+    *u = (struct uptime){.services = s,
+                         .data_dir = data_dir,
+                         .probe = probe,
+                         .health = health,
+                         .request.done = health_got,
+                         .alarm = {.services = s, .questions = questions},
+                         .lock = PTHREAD_MUTEX_INITIALIZER};
     probe_observe(probe, sampled, u);
     questions_answerer_set(questions, QUESTION_UPTIME, asked, u);
     return u;
@@ -361,7 +356,7 @@ static void writer_pause(struct background_job *job)
 {
     struct uptime *u = job->state;
     requests_add(u);
-    u->is_dirty = u->is_dirty || u->counts_requests;
+    u->is_dirty = u->is_dirty || u->is_probing;
     pending_save(u);
 }
 
@@ -370,7 +365,7 @@ const struct background_calls uptime_job = {.run = writer_run, .pause = writer_p
 static int alarm_run(struct background_job *job)
 {
     struct uptime *u = job->state;
-    uptime_alarm_tick(u->alarm, &job->now, &job->conditions);
+    uptime_alarm_tick(&u->alarm, &job->now, &job->conditions);
     return 0;
 }
 
@@ -378,7 +373,7 @@ static void alarm_stop(struct background_job *job)
 {
     struct uptime *u = job->state;
     u->is_running = false;
-    uptime_alarm_stop(u->alarm);
+    u->alarm.is_stopped = true;
 }
 
 const struct background_calls error_budget_job = {.run = alarm_run, .stop = alarm_stop};
@@ -387,9 +382,8 @@ void uptime_free(struct uptime **u)
 {
     if (!*u)
         return;
-    uptime_alarm_free(&(*u)->alarm);
+    question_close(&(*u)->alarm.question);
     buf_close(&(*u)->pending.series);
-    pthread_mutex_destroy(&(*u)->lock);
     mem_free(*u);
     *u = NULL;
 }

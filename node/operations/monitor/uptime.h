@@ -9,8 +9,7 @@
 #include "node/core/background/job.h"
 #include "node/core/cluster/health_report.h"
 #include "node/core/cluster/questions.h"
-#include "node/operations/monitor/probe.h"
-#include "node/operations/monitor/uptime_outbound.h"
+#include "node/operations/monitor/uptime_sources.h"
 
 struct uptime;
 

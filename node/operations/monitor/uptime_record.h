@@ -47,6 +47,22 @@ enum uptime_state {
 };
 enum uptime_event_kind { UPTIME_FAILOVER, UPTIME_UPGRADE, UPTIME_DRILL, UPTIME_TRANSFER, UPTIME_EVENT_KINDS };
 
+/* The numbers are stored, and merging takes the greatest. Only a node that has tried to deliver knows of an outage, so that
+ * outranks a node that is merely ready, but not one that delivers. */
+enum uptime_outbound {
+    OUTBOUND_UNMEASURED = 0, /* also: the node leaves outbound mail to others */
+    OUTBOUND_NO_QUORUM = 1,
+    OUTBOUND_READ_ONLY = 2, /* no quorum, but users could read their mail; the report uses this for all protocols */
+    OUTBOUND_READY = 3,
+    OUTBOUND_DEFERRED = 4,
+    OUTBOUND_REJECTED = 5,
+    OUTBOUND_BLOCKED = 6,
+    OUTBOUND_SMARTHOST = 7,
+    OUTBOUND_SMARTHOST_LOGIN = 8,
+    OUTBOUND_RESOLVER = 9,
+    OUTBOUND_DELIVERING = 255,
+};
+
 /* `states` has four bits for each protocol. */
 static inline uint32_t uptime_states_make(enum uptime_state state, unsigned protocol)
 {

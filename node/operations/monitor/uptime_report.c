@@ -2,9 +2,7 @@
 
 #include "base/numbers.h"
 #include "base/utc.h"
-#include "node/operations/monitor/probe.h"
-#include "node/operations/monitor/uptime_outbound.h"
-#include "node/operations/monitor/uptime_record.h"
+#include "node/operations/monitor/uptime_sources.h"
 
 #include <stdlib.h>
 
@@ -38,6 +36,7 @@ struct report {
     size_t incident_n;
     json_int_t incident_count, event_count;
     json_t *days, *events;
+    struct request_totals requests[1 + REQUEST_PROTOCOLS]; /* the first is their sum */
     struct uptime_record record;
 };
 
@@ -57,12 +56,12 @@ bool uptime_target_read(struct slice text, int64_t *target_r)
     return *target_r > 0 && *target_r <= UPTIME_WHOLE;
 }
 
-json_t *uptime_percent_json(int64_t share)
+/* A share of UPTIME_WHOLE as text, so that no client rounds it. */
+static json_t *percent_json(int64_t share)
 {
     return json_sprintf("%d.%03d", (int)(share / 1000), (int)(share % 1000));
 }
 
-/* Sets NAME_ms, and NAME to the local time (RFC 3339). */
 void uptime_time_set(const struct uptime_query *q, json_t *object, const char *name, int64_t time_s)
 {
     char text[UTC_TEXT_SIZE];
@@ -84,9 +83,9 @@ static int64_t totals_sum(const struct totals *t)
 static void totals_set(const struct report *r, json_t *object, const struct totals *t)
 {
     int64_t share = t->up_s * UPTIME_WHOLE / i64_max(totals_sum(t), 1); /* rounded down */
-    json_object_update_new(object, json_pack("{s:o, s:b, s:I, s:I, s:I}", "availability", uptime_percent_json(share),
-                                             "met", share >= r->query->target, "up_ms", (json_int_t)t->up_s * 1000,
-                                             "down_ms", (json_int_t)t->down_s * 1000, "unmeasured_ms",
+    json_object_update_new(object, json_pack("{s:o, s:b, s:I, s:I, s:I}", "availability", percent_json(share), "met",
+                                             share >= r->query->target, "up_ms", (json_int_t)t->up_s * 1000, "down_ms",
+                                             (json_int_t)t->down_s * 1000, "unmeasured_ms",
                                              (json_int_t)t->unmeasured_s * 1000));
 }
 
@@ -94,15 +93,13 @@ static void totals_set(const struct report *r, json_t *object, const struct tota
 
 static int by_start(const void *a, const void *b)
 {
-    const struct incident *x = a;
-    const struct incident *y = b;
+    const struct incident *x = a, *y = b;
     return (x->start_s > y->start_s) - (x->start_s < y->start_s);
 }
 
 static int by_length(const void *a, const void *b)
 {
-    const struct incident *x = a;
-    const struct incident *y = b;
+    const struct incident *x = a, *y = b;
     int64_t longer_s = (y->end_s - y->start_s) - (x->end_s - x->start_s);
     return longer_s ? (int)longer_s : by_start(b, a);
 }
@@ -292,6 +289,22 @@ static void series_count(struct report *r, struct slice series)
     advance(r, r->to_s, 0, (struct slice){0});
 }
 
+/* Every hour that the period touches counts as a whole. */
+static void requests_count(struct report *r, int64_t hour_s)
+{
+    if (hour_s + UPTIME_HOUR_S <= r->query->since_s || hour_s >= r->query->until_s)
+        return;
+    for (const struct uptime_tally *t = r->record.tallies; t < r->record.tallies + r->record.tally_n; t++) {
+        if (t->protocol >= REQUEST_PROTOCOLS)
+            continue;
+        r->requests[0].served += t->served;
+        r->requests[0].failed += t->failed;
+        r->requests[1 + t->protocol].served += t->served;
+        r->requests[1 + t->protocol].failed += t->failed;
+    }
+}
+
+/* The first pass, which also counts the requests. */
 static void bounds_find(struct report *r, struct slice series)
 {
     const struct uptime_query *q = r->query;
@@ -299,6 +312,7 @@ static void bounds_find(struct report *r, struct slice series)
     int64_t last_s = 0;
     for (int64_t hour_s; record_next(r, &series, &hour_s);) {
         int64_t start_s = hour_s;
+        requests_count(r, hour_s);
         for (unsigned i = 0; i < r->record.run_n && start_s < q->now_s; i++) {
             if (r->record.runs[i].states && r->record.runs[i].states != UPTIME_NOTHING_PASSED)
                 first_s = i64_min(first_s, start_s);
@@ -338,6 +352,27 @@ static json_t *protocols_json(const struct report *r)
     return rows;
 }
 
+static json_t *requests_json(const struct report *r)
+{
+    json_t *rows = json_array();
+    for (unsigned i = 0; i <= REQUEST_PROTOCOLS; i++) {
+        const json_int_t served = (json_int_t)r->requests[i].served, failed = (json_int_t)r->requests[i].failed;
+        const int64_t share = served * UPTIME_WHOLE / i64_max(served + failed, 1); /* rounded down */
+        if (served + failed > 0)
+            json_array_append_new(rows, json_pack("{s:s, s:I, s:I, s:I, s:o, s:b}", "protocol",
+                                                  i ? request_protocol_name(i - 1) : "all", "attempted",
+                                                  served + failed, "served", served, "failed", failed, "availability",
+                                                  percent_json(share), "met", share >= r->query->target));
+    }
+    return rows;
+}
+
+static void minutes_note(json_t *notes, int64_t seconds, const char *text)
+{
+    if (seconds)
+        json_array_append_new(notes, json_sprintf("For %lld min, %s", (long long)(seconds + 59) / 60, text));
+}
+
 static json_t *notes_json(const struct report *r)
 {
     if (r->from_s >= r->to_s)
@@ -347,20 +382,11 @@ static json_t *notes_json(const struct report *r)
         json_array_append_new(
             notes,
             json_string("The records begin after the start of the period. The time before them is not covered."));
-    if (r->unproven_s)
-        json_array_append_new(notes,
-                              json_sprintf("For %lld min, the probe had never passed at the address in use. That "
-                                           "time is not covered.",
-                                           (long long)(r->unproven_s + 59) / 60));
-    if (r->read_only_s)
-        json_array_append_new(
-            notes,
-            json_sprintf("For %lld min, there was no quorum, and users could only read. That time counts as down.",
-                         (long long)(r->read_only_s + 59) / 60));
-    if (r->internal_s)
-        json_array_append_new(notes, json_sprintf("For %lld min, the service was not measured through its public "
-                                                  "address. A failure of that address would have been missed.",
-                                                  (long long)(r->internal_s + 59) / 60));
+    minutes_note(notes, r->unproven_s, "the probe had never passed at the address in use. That time is not covered.");
+    minutes_note(notes, r->read_only_s, "there was no quorum, and users could only read. That time counts as down.");
+    minutes_note(
+        notes, r->internal_s,
+        "the service was not measured through its public address. A failure of that address would have been missed.");
     for (unsigned p = 0; p < UPTIME_PROTOCOLS; p++)
         if (r->measured & r->left_out & (1U << p))
             json_array_append_new(
@@ -406,7 +432,7 @@ static void outbound_add(json_t *data, struct slice series, const struct uptime_
 json_t *uptime_report(struct slice series, const struct uptime_query *q)
 {
     struct report *r = report_make(series, q, false);
-    json_t *data = json_pack("{s:o}", "target", uptime_percent_json(q->target));
+    json_t *data = json_pack("{s:o}", "target", percent_json(q->target));
     uptime_time_set(r->query, data, "since", q->since_s);
     uptime_time_set(r->query, data, "until", q->until_s);
     if (r->from_s < r->to_s) {
@@ -418,9 +444,11 @@ json_t *uptime_report(struct slice series, const struct uptime_query *q)
                                            r->days, "incident_count", r->incident_count, "incidents", incidents_json(r),
                                            "event_count", r->event_count, "events", r->events, "notes", notes_json(r)));
     json_object_set_new(data, "read_only_ms", json_integer(r->read_only_s * 1000));
+    json_t *requests = requests_json(r);
     struct uptime_query covered = *q;
     covered.since_s = r->from_s < r->to_s ? r->from_s : q->since_s;
     mem_free(r);
     outbound_add(data, series, &covered);
+    json_object_set_new(data, "requests", requests);
     return data;
 }

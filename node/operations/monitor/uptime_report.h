@@ -21,9 +21,7 @@ struct uptime_query {
 
 /* A percentage above 0 and up to 100, with at most three decimals. */
 bool uptime_target_read(struct slice text, int64_t *target_r);
-/* A share of UPTIME_WHOLE as text, so that no client rounds it. */
-json_t *uptime_percent_json(int64_t share);
-/* Sets `name` to the time in the query's zone, and name_ms. */
+/* Sets `name` to the time in the query's zone (RFC 3339), and name_ms. */
 void uptime_time_set(const struct uptime_query *q, json_t *object, const char *name, int64_t time_s);
 /* The series (uptime_record.h) must have the period, the first measurement ever, and the last delay_s. A new reference. */
 json_t *uptime_report(struct slice series, const struct uptime_query *q);

@@ -1,11 +1,18 @@
 #include "node/operations/monitor/uptime_store.h"
 
+#include "base/file.h"
 #include "node/operations/monitor/uptime_record.h"
 #include "store/command.pb-c.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <zlib.h>
 
 #define UPTIME_ATTRIBUTE_PREFIX "uptime."
 
 enum { CHANGES_MAX = 200, COMMAND_BYTES = 128 * 1024, NAME_SIZE = 32 };
+enum { FILE_VERSION = 1, CRC_SIZE = 4, FILE_MAX = UPTIME_PENDING_MAX + 1024 };
 
 static int64_t hour_of(struct slice name)
 {
@@ -58,10 +65,9 @@ struct passes {
     struct uptime_record record;
 };
 
-static bool passes_take(void *arg, struct slice name, struct slice value)
+static bool passes_take(void *arg, struct slice, struct slice value)
 {
     struct passes *p = arg;
-    (void)name;
     uptime_record_read(value, &p->record);
     for (const struct uptime_run *run = p->record.runs; run < p->record.runs + p->record.run_n; run++) {
         p->internal |= uptime_protocols_in(run->states, UPTIME_UP_INTERNAL, UPTIME_UP_INTERNAL);
@@ -142,4 +148,55 @@ int uptime_target_check(struct store_view *, const char *name, struct slice valu
                        "%s: expected a percentage above 0 and up to 100 with at most three decimals, such as 99.95",
                        name);
     return 0;
+}
+
+/* ---- the file ---- */
+
+void uptime_file_encode(const struct uptime_file *f, struct buf *out)
+{
+    size_t start = buf_len(out);
+    buf_put_u8(out, FILE_VERSION);
+    buf_put_u64(out, f->cluster_id);
+    buf_put_u64(out, (uint64_t)f->measured_s);
+    buf_put_u8(out, f->is_gap_explained);
+    buf_put_bytes(out, slice_str(f->release));
+    buf_append_slice(out, buf_slice(&f->series));
+    buf_put_u32(out, (uint32_t)crc32_z(0, buf_slice(out).p + start, buf_len(out) - start));
+}
+
+static int file_decode(struct slice bytes, struct uptime_file *f_r)
+{
+    struct reader in = {.in = slice_first(bytes, bytes.n - CRC_SIZE)};
+    if (bytes.n < CRC_SIZE || crc32_z(0, in.in.p, in.in.n) != get_le32(bytes.p + in.in.n) ||
+        read_u8(&in) != FILE_VERSION)
+        return ERR_CORRUPT;
+    struct uptime_file f = {.cluster_id = read_u64(&in)};
+    f.measured_s = (int64_t)read_u64(&in);
+    f.is_gap_explained = read_u8(&in);
+    struct slice release = read_bytes(&in, sizeof f.release - 1);
+    if (in.failed)
+        return ERR_CORRUPT;
+    memcpy(f.release, release.p, release.n);
+    buf_append_slice(&f.series, in.in);
+    *f_r = f;
+    return 0;
+}
+
+int uptime_file_save(const char *data_dir, struct slice encoded)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/uptime", data_dir);
+    return err_from_errno(file_replace(path, encoded, FILE_DURABLE));
+}
+
+int uptime_file_load(const char *data_dir, struct uptime_file *f_r)
+{
+    char path[PATH_MAX];
+    struct buf bytes = {0};
+    (void)snprintf(path, sizeof path, "%s/uptime", data_dir);
+    uint8_t *start = buf_reserve(&bytes, FILE_MAX);
+    ssize_t n = file_read_start(AT_FDCWD, path, start, FILE_MAX);
+    int rc = n < 0 ? err_from_errno(errno) : file_decode(slice_make(start, (size_t)n), f_r);
+    buf_close(&bytes);
+    return rc;
 }

@@ -1,4 +1,4 @@
-"""Availability reports, and a made-up past for them in the formats of node/operations/monitor/uptime_record.h and uptime_file.h."""
+"""Availability reports, and a made-up past for them in the formats of node/operations/monitor/uptime_record.h and uptime_store.h."""
 import json
 import os
 import struct

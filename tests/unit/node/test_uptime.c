@@ -1,8 +1,5 @@
 /* Uptime records: their format, merging, and the arithmetic of the report. */
-#include "node/operations/monitor/uptime_file.h"
-#include "node/operations/monitor/uptime_outbound.h"
-#include "node/operations/monitor/uptime_record.h"
-#include "node/operations/monitor/uptime_sample.h"
+#include "node/operations/monitor/uptime_sources.h"
 #include "node/operations/monitor/uptime_store.h"
 #include "tests/unit/support_dice.h"
 #include "tests/unit/support_folder.h"
