@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/probe_account.h"
+#include "base/text.h"
 #include "node/operations/monitor/probe_check.h"
 
 #include <inttypes.h>
@@ -40,13 +41,13 @@ struct drill_client {
 
 static void hosts_replace(struct probe_plan *plan, const json_t *balancer)
 {
-    char hosts[PROBE_HOSTS_SIZE] = "", word[PROBE_HOSTS_SIZE];
+    char hosts[PROBE_HOSTS_SIZE] = "";
     const json_t *way;
     for (size_t i = 0; (way = json_array_get(json_object_get(balancer, "ways"), i)); i++) {
-        size_t at = strlen(hosts);
-        (void)snprintf(word, sizeof word, "%s%s", at ? " " : "", json_get_text(way, "address"));
-        if (!strstr(hosts, json_get_text(way, "address")) && at + strlen(word) < sizeof hosts)
-            memcpy(hosts + at, word, strlen(word) + 1);
+        const char *address = json_get_text(way, "address");
+        const size_t at = strlen(hosts);
+        if (!words_have(hosts, slice_str(address)) && at + 1 + strlen(address) < sizeof hosts)
+            (void)snprintf(hosts + at, sizeof hosts - at, "%s%s", at ? " " : "", address);
     }
     for (unsigned p = 0; hosts[0] && p < PROBE_PROTOCOLS; p++)
         memcpy(plan->targets[p].hosts, hosts, sizeof hosts);
