@@ -39,6 +39,7 @@ struct probe {
     struct services *services;
     const struct config *config;
     struct tls *tls;
+    struct task_queue *home;
     SSL_CTX *trust; /* loaded at its first use */
     struct heartbeat heartbeat;
     struct probe_passes passes;
@@ -70,14 +71,6 @@ static enum probe_protocol first_failure(const struct probe_sample *s)
     return i;
 }
 
-static bool has_success(const struct probe_sample *s)
-{
-    bool any = false;
-    for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
-        any = any || s->results[i].state == PROBE_UP;
-    return any;
-}
-
 /* An obstacle is no failure of a check, and stays. */
 static bool has_never_passed(const struct probe_report *r, enum probe_protocol i)
 {
@@ -95,7 +88,7 @@ static struct probe_sample sample_counted(const struct probe_report *r)
 
 bool probe_report_is_good(const struct probe_report *report)
 {
-    return has_success(&report->sample) && first_failure(&report->sample) == PROBE_PROTOCOLS;
+    return probe_sample_has(&report->sample, PROBE_UP) && first_failure(&report->sample) == PROBE_PROTOCOLS;
 }
 
 /* Names all failed protocols, and the first one's reason. */
@@ -232,7 +225,7 @@ static void round_start(struct probe *p, int64_t time_ms, bool scheduled)
     r->report.sample = (struct probe_sample){
         .time_ms = time_ms, .interval_ms = p->plan.interval_ms, .public_address = p->plan.public_address};
     if (p->plan.enabled)
-        probe_passes_read(&p->passes, v, &p->plan, &r->client.history);
+        r->client.history = probe_passes_read(&p->passes, v, &p->plan);
     probe_plan_clusters_read(p->services, v, &p->plan);
     store_view_close(&v);
     if (!p->plan.obstacle)
@@ -334,11 +327,14 @@ static void round_end(struct probe *p, struct round *r)
     for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
         r->report.details[i].has_passed =
             r->client.history.has_passed[i] || r->report.sample.results[i].state == PROBE_UP;
+    if (!r->report.sample.cut_off)
+        probe_passes_replicate(&p->passes, p->services, p->home);
     quorum_require(&r->report);
     p->ended++;
     p->last = r->report;
     p->counted = sample_counted(&r->report);
-    p->is_good = first_failure(&p->counted) == PROBE_PROTOCOLS && (has_success(&p->counted) || !r->excused);
+    p->is_good =
+        first_failure(&p->counted) == PROBE_PROTOCOLS && (probe_sample_has(&p->counted, PROBE_UP) || !r->excused);
     failures_count(p, r);
     const bool is_local = r->paths >> PROBE_PATH_LOCAL & 1;
     p->is_witness = !is_local && r->paths >> PROBE_PATH_REMOTE & 1 && !r->report.sample.cut_off;
@@ -434,11 +430,6 @@ void probe_conditions(const struct probe *p, struct conditions *out)
     buf_close(&names);
 }
 
-void probe_replicate(struct probe *p)
-{
-    probe_passes_replicate(&p->passes, p->services);
-}
-
 void probe_observe(struct probe *p, probe_observer *observer, void *arg)
 {
     p->observer = observer;
@@ -475,9 +466,8 @@ struct probe *probe_new(struct services *s, const struct config *c, struct tls *
                         struct metrics *m)
 {
     struct probe *p = mem_alloc(sizeof *p);
-    *p = (struct probe){.services = s, .config = c, .tls = tls};
+    *p = (struct probe){.services = s, .config = c, .tls = tls, .home = &loop->queue};
     list_init(&p->rounds);
-    probe_passes_init(&p->passes);
     heartbeat_init(&p->heartbeat, s, &loop->uv);
     metrics_gauge_family(
         m, "merlion_probe_success",
@@ -502,7 +492,6 @@ void probe_free(struct probe **p)
     if (!*p)
         return;
     SSL_CTX_free((*p)->trust);
-    probe_passes_close(&(*p)->passes);
     mem_free(*p);
     *p = NULL;
 }

@@ -70,8 +70,6 @@ bool probe_is_witness(const struct probe *p);
 bool probe_sees_service(const struct probe *p);
 /* For mailctl status: adds a notice about the checks that have never passed. */
 void probe_conditions(const struct probe *p, struct conditions *out);
-/* Stores which checks have passed. Blocks: not on the main thread. */
-void probe_replicate(struct probe *p);
 
 struct probe_report {
     struct probe_sample sample; /* with the failures of checks that have never passed */

@@ -9,9 +9,8 @@
 #ifndef NODE_MONITOR_PROBE_PASSES_H
 #define NODE_MONITOR_PROBE_PASSES_H
 
+#include "node/core/runtime/attribute_update.h"
 #include "node/operations/monitor/probe_plan.h"
-
-#include <pthread.h>
 
 enum { PROBE_ROUTE_INTERNAL = 1, PROBE_ROUTE_PUBLIC = 2 };
 
@@ -20,12 +19,15 @@ struct probe_pass {
     uint16_t tagged_port; /* where it last passed and saw the cluster's ID (protocol/cluster_tag.h), or 0 */
 };
 
-/* What this node has seen since its start. */
+#define PROBE_PASSES_PREFIX "probe.passed/"
+
+/* What this node has seen since its start. All zero at first. It must stay until the loop has ended. */
 struct probe_passes {
-    pthread_mutex_t lock;
     char name[PROBE_HOSTS_SIZE];
     struct probe_pass own[PROBE_PROTOCOLS];
-    uint64_t changes, replicated;
+    bool is_read, is_dirty, is_writing;
+    char key[sizeof PROBE_PASSES_PREFIX + PROBE_HOSTS_SIZE]; /* that is being written */
+    struct attribute_update update;
 };
 
 /* What a round may assume. */
@@ -35,16 +37,13 @@ struct probe_history {
     bool needs_tag[PROBE_PROTOCOLS];
 };
 
-void probe_passes_init(struct probe_passes *p);
-void probe_passes_close(struct probe_passes *p);
-void probe_passes_read(struct probe_passes *p, struct store_view *v, const struct probe_plan *plan,
-                       struct probe_history *history_r);
+struct probe_history probe_passes_read(struct probe_passes *p, struct store_view *v, const struct probe_plan *plan);
 /* The same from the replicated records alone. Any thread. */
 struct probe_history probe_history_read(struct store_view *v, const struct probe_plan *plan);
 void probe_passes_add(struct probe_passes *p, const struct probe_plan *plan, enum probe_protocol protocol,
                       bool is_tagged);
-/* Writes what is new to the replicated state. Blocks: not on the main thread. */
-void probe_passes_replicate(struct probe_passes *p, struct services *s);
+/* Begins to write what is new to the replicated state. After a failure, the next call tries again. */
+void probe_passes_replicate(struct probe_passes *p, struct services *s, struct task_queue *home);
 
 /* Merges a stored record into `passes`; a port that is set there stays. Pure, as is the next. */
 void probe_passes_decode(struct slice record, struct probe_pass passes[PROBE_PROTOCOLS]);

@@ -19,7 +19,6 @@ enum {
 struct uptime {
     struct services *services;
     const char *data_dir;
-    struct probe *probe;
 
     /* The main thread's. */
     bool is_running;
@@ -213,8 +212,6 @@ static int writer_run(struct background_job *job)
     buf_close(&events);
     pending_save(u);
     if (can_write)
-        probe_replicate(u->probe);
-    if (can_write)
         replicate_if_due(u, now.is_leader, situation);
     else
         u->situation = 0;
@@ -323,7 +320,7 @@ struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe
     struct uptime *u = mem_alloc(sizeof *u);
     *u = (struct uptime){.services = s,
                          .data_dir = data_dir,
-                         .probe = probe,
+
                          .health = health,
                          .request.done = health_got,
                          .alarm = {.services = s, .questions = questions},

@@ -107,33 +107,24 @@ static void test_pruning_hides_no_gap(void **state)
     assert_int_equal(reported_s("unmeasured_ms", 15 * HOUR, 22 * HOUR), 5 * HOUR);
 }
 
-static struct probe_history history_of(struct probe_passes *p, const struct probe_plan *plan)
-{
-    struct probe_history history;
-    probe_passes_read(p, view, plan, &history);
-    return history;
-}
-
 /* Release 0.6.0 left only uptime records, and its nodes do not name their cluster. */
 static void test_passes_of_an_earlier_release(void **state)
 {
     struct probe_plan plan = {.public_address = true, .public_name = "a.example", .targets[PROBE_IMAP].port = 993};
-    struct probe_passes p;
+    struct probe_passes p = {};
     struct buf series = {0};
     Merlion__Command c;
     (void)state;
-    probe_passes_init(&p);
-    assert_true(!history_of(&p, &plan).has_passed[PROBE_IMAP] && history_of(&p, &plan).needs_tag[PROBE_IMAP]);
+    assert_true(!probe_passes_read(&p, view, &plan).has_passed[PROBE_IMAP] && probe_passes_read(&p, view, &plan).needs_tag[PROBE_IMAP]);
     uptime_series_add_run(&series, START, START + 10, 0x4355, "");
     uptime_store_merge(view, buf_slice(&series), &arena, attributes_command(&arena, &c));
     apply(c);
-    assert_memory_equal(history_of(&p, &plan).has_passed, ((bool[PROBE_PROTOCOLS]){true, true}), PROBE_PROTOCOLS);
-    assert_false(history_of(&p, &plan).needs_tag[PROBE_IMAP]);
+    assert_memory_equal(probe_passes_read(&p, view, &plan).has_passed, ((bool[PROBE_PROTOCOLS]){true, true}), PROBE_PROTOCOLS);
+    assert_false(probe_passes_read(&p, view, &plan).needs_tag[PROBE_IMAP]);
     probe_passes_add(&p, &plan, PROBE_IMAP, true);
-    assert_true(history_of(&p, &plan).needs_tag[PROBE_IMAP]);
+    assert_true(probe_passes_read(&p, view, &plan).needs_tag[PROBE_IMAP]);
     plan.public_address = false;
-    assert_true(history_of(&p, &plan).has_passed[PROBE_HTTPS]);
-    probe_passes_close(&p);
+    assert_true(probe_passes_read(&p, view, &plan).has_passed[PROBE_HTTPS]);
     buf_close(&series);
 }
 
