@@ -864,7 +864,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
     n->readiness =
         readiness_new(&(struct readiness_host){&n->services, c, &n->loop, n->listeners, n->tls, node_limits_change, n});
     n->services.read_only.control = read_only_new(&n->services, &n->loop.queue, n->metrics, n->config->data);
-    n->services.ways = ways_new(&n->services, c, &n->loop, listeners_proxy_watch(n->listeners));
+    n->services.ways = ways_new(&n->services, c, &n->loop, listeners_proxy_watch(n->listeners), n->metrics);
     n->probe = probe_new(&n->services, c, n->tls, &n->loop, n->metrics);
     n->uptime = uptime_new(&n->services, c->data, n->probe, n->health_report, n->questions);
     n->alerts = alerts_new(&n->services, &n->loop, c, n->questions, n->metrics);

@@ -254,6 +254,5 @@ void node_jobs_start(struct node *n)
     // clang-format on
     n->background = background_start(s, &n->loop, rows, sizeof rows / sizeof *rows);
     job_report_metrics(n->background, n->metrics);
-    ways_metrics(n->services.ways, n->metrics);
     questions_answerer_set(n->questions, QUESTION_JOBS, job_report_answer, n->background);
 }

@@ -70,17 +70,6 @@ static bool has_lasted(int64_t *since_ms, bool condition, int64_t ms)
 
 /* ---- this node's report ---- */
 
-/* Its listeners' address, and any other one of this machine from which health checks arrive. */
-static json_t *sources_find(const struct ways *w, json_t *ports)
-{
-    json_t *sources = json_pack("{s:b}", json_get_text(json_object_get(ports, json_first_key(ports)), "address"), true);
-    ELEMENTS_EACH(report, w->all)
-        KEYS_EACH(address, json_object_get(report, "checkers"))
-            if (!json_object_get(sources, address) && inside_machine(address))
-                json_object_set_new(sources, address, json_true());
-    return sources;
-}
-
 static json_t *balancer_describe(struct ways *w, json_t *ports)
 {
     const uint64_t instance = w->local.instance;
@@ -89,7 +78,13 @@ static json_t *balancer_describe(struct ways *w, json_t *ports)
     if (w->local.instance != instance)
         json_object_clear(w->failed);
     json_t *balancer = local_balancer_describe(&w->local, w->config, w->stands_aside);
-    json_object_set_new(balancer, "sources", sources_find(w, ports));
+    /* It connects from the listeners' address, and from any other one of this machine from which health checks arrive. */
+    json_t *sources = json_pack("{s:b}", json_get_text(json_object_get(ports, json_first_key(ports)), "address"), true);
+    ELEMENTS_EACH(report, w->all)
+        KEYS_EACH(address, json_object_get(report, "checkers"))
+            if (!json_object_get(sources, address) && inside_machine(address))
+                json_object_set_new(sources, address, json_true());
+    json_object_set_new(balancer, "sources", sources);
     KEYS_EACH(shared, w->failed)
         json_object_set_new(json_at(balancer, "addresses", shared), "failed",
                             json_copy(json_object_get(w->failed, shared)));
@@ -260,12 +255,6 @@ static void failing_write(void *arg, const char *name, struct buf *out)
     }
 }
 
-void ways_metrics(struct ways *w, struct metrics *m)
-{
-    metrics_gauge_family(m, "merlion_ways_in_failing",
-                         "Addresses and ports on which the load balancer fails, also as a standby", failing_write, w);
-}
-
 /* ---- the tick ---- */
 
 static void view_update(struct ways *w, struct slice listed)
@@ -426,7 +415,8 @@ int balancer_addresses_check(struct store_view *, const char *name, struct slice
 
 /* ---- life ---- */
 
-struct ways *ways_new(struct services *s, const struct config *c, struct loop *loop, struct proxy_watch *watch)
+struct ways *ways_new(struct services *s, const struct config *c, struct loop *loop, struct proxy_watch *watch,
+                      struct metrics *m)
 {
     struct ways *w = mem_alloc(sizeof *w);
     *w = (struct ways){.services = s,
@@ -437,6 +427,8 @@ struct ways *ways_new(struct services *s, const struct config *c, struct loop *l
                        .view = json_array(),
                        .sources = balancer_sources_load(c),
                        .failed = json_object()};
+    metrics_gauge_family(m, "merlion_ways_in_failing",
+                         "Addresses and ports on which the load balancer fails, also as a standby", failing_write, w);
     if (c->shared_address)
         (void)local_balancer_crash_order(c, false);
     return w;

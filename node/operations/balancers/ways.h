@@ -26,8 +26,8 @@ struct ways_node {
 };
 
 /* The arguments outlive the result. */
-struct ways *ways_new(struct services *s, const struct config *c, struct loop *loop, struct proxy_watch *watch);
-void ways_metrics(struct ways *w, struct metrics *m);
+struct ways *ways_new(struct services *s, const struct config *c, struct loop *loop, struct proxy_watch *watch,
+                      struct metrics *m);
 void ways_stop(struct ways *w);  /* while the loop still runs; no tick may follow */
 void ways_free(struct ways **w); /* after it has ended */
 

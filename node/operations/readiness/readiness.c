@@ -9,7 +9,7 @@
 #include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/peers.h"
 #include "node/operations/readiness/self_test.h"
-#include "node/operations/readiness/shared_address.h"
+#include "node/operations/readiness/shared_address_0_8.h"
 #include "node/operations/readiness/sni_test.h"
 #include "node/core/runtime/request_counts.h"
 #include "node/core/sandbox/sandbox.h"
@@ -26,8 +26,7 @@ enum {
     COMPARE_MS = 1000, /* the longest that a start waits for the other nodes' reports */
     SNI_MS = 10000,
     NOTICES_MS = 2000,
-    SHARED_ADDRESS_MS = 20000, /* longer than a load balancer needs to start, and an address to move */
-    RETURN_MS = 2000,          /* a fault must have been gone for so long */
+    RETURN_MS = 2000, /* a fault must have been gone for so long */
     /* Messages that choke a filter make it count as silent until the next ping, a second later. */
     FILTER_CONFIRM_MS = 3000,
     SPACE_CONFIRM_MS = 2000,  /* replicas that fill up together notice it within this time */
@@ -56,8 +55,7 @@ struct readiness {
     int64_t differs_ms; /* drift_has_lasted */
     int64_t wait_until_ms;
     struct fault sni;
-    int64_t sni_ms;            /* of its last test; 0: it is due */
-    int64_t shared_failing_ms; /* since when shared_address_fault finds something; 0: it does not */
+    int64_t sni_ms; /* of its last test; 0: it is due */
 
     struct condition_set has;
     struct test_state tests[TESTS];
@@ -386,16 +384,6 @@ static void problems_add(struct readiness *r, struct conditions *out)
                       (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
 }
 
-static void shared_address_watch(struct readiness *r, const struct node_configs *all,
-                                 const struct balancer_list *checkers, struct conditions *out)
-{
-    const char *fault = shared_address_fault(all, checkers);
-    if (!fault || !r->shared_failing_ms)
-        r->shared_failing_ms = fault ? clock_steady_ms() : 0;
-    else if (clock_steady_ms() - r->shared_failing_ms >= SHARED_ADDRESS_MS)
-        condition_add(out, CONDITION_SHARED_ADDRESS, "%s", fault);
-}
-
 void readiness_tick(struct readiness *r, unsigned serves, const struct condition_set *has, struct conditions *problems)
 {
     const struct config *c = r->host.config;
@@ -429,7 +417,6 @@ void readiness_tick(struct readiness *r, unsigned serves, const struct condition
         test_run(r, all, (enum test)test, doubted >> test & 1, &own);
     decide(r, &own, failing_tests(r, &own, peers_serve), doubted);
     problems_add(r, problems);
-    shared_address_watch(r, all, &checkers, problems);
 }
 
 bool readiness_has_compared(struct readiness *r, unsigned voters_reachable)

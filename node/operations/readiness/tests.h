@@ -48,7 +48,7 @@ struct test_results {
     uint32_t serves;         /* duties that it could take, apart from these tests */
     uint32_t failed[DUTIES]; /* GRADE_… */
     uint32_t passed;         /* the tests that it has passed since it learned that another node fails them */
-    bool holds_address;      /* the first one of [balancer] address */
+    bool holds_address;      /* shared_address_0_8.h */
     uint64_t balancers;      /* a bit for the hash of each address that checks its health */
     uint64_t account;        /* whose directory TEST_DIRECTORY failed for */
 };

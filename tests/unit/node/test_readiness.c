@@ -1,7 +1,6 @@
 /* When a node leaves service, and how the nodes' configurations are compared. */
 #include "node/operations/readiness/config_file.h"
 #include "node/operations/readiness/listener_match.h"
-#include "node/operations/readiness/shared_address.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>
@@ -376,33 +375,6 @@ static void a_node_that_the_balancer_leaves_out_is_named(void **state)
     fixture_close(&f);
 }
 
-static void one_node_has_the_shared_address(void **state)
-{
-#define SHARING(own, shared)                                                                                           \
-    "[balancer]\naddress = " shared "\n[listener smtp]\nprotocol = smtp\nlisten = " own ":25\n" PROXY
-    static const struct {
-        const char *checker, *nodes; /* for each node: it Holds the address, does not (-), or is silent (?) */
-        const char *fault;
-    } rows[] = {{"192.0.2.11", "H--", ""},        {"192.0.2.11", "-HH", ""},
-                {"192.0.2.11", "H-H", ""},        {"192.0.2.11", "-?-", ""},
-                {"192.0.2.11", "?--", ""},        {"192.0.2.11", "HH-", "so does another"},
-                {"192.0.2.11", "--H", "no node"}, {"192.0.2.12", "-H-", "is not running"}};
-    struct fixture f;
-    (void)state;
-    fixture_open(&f, (const char *const[]){SHARING("192.0.2.11", "192.0.2.10"), SHARING("192.0.2.12", "192.0.2.10"),
-                                           SHARING("198.51.100.13", "198.51.100.10")});
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct balancer_list checkers = {.n = 1};
-        (void)snprintf(checkers.addresses[0], sizeof checkers.addresses[0], "%s", rows[i].checker);
-        for (unsigned k = 0; k < NODES; k++)
-            f.all.nodes[k].results = (struct test_results){.serves = rows[i].nodes[k] == '?' ? 0 : DUTIES_CLIENTS,
-                                                           .holds_address = rows[i].nodes[k] == 'H'};
-        const char *fault = shared_address_fault(&f.all, &checkers);
-        assert_says(fault ? fault : "", rows[i].fault);
-    }
-    fixture_close(&f);
-}
-
 static void a_reload_says_what_is_not_in_effect(void **state)
 {
     struct fixture f;
@@ -444,7 +416,6 @@ int main(void)
         cmocka_unit_test(steady_checks_show_a_balancer),
         cmocka_unit_test(clients_server_may_name_one_node),
         cmocka_unit_test(a_node_that_the_balancer_leaves_out_is_named),
-        cmocka_unit_test(one_node_has_the_shared_address),
         cmocka_unit_test(a_reload_says_what_is_not_in_effect),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
