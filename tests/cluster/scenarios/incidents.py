@@ -126,8 +126,9 @@ def broken_link(w):
     for node in w.cluster.nodes:
         wait_problem(node, "link-broken")
         check("quorum" in risks(node, leader), f"{node.name} lets the only node stop that reaches the others")
-    for asked, node in (leader, a), (a, a), (a, b):
-        wait_safe(asked, node)
+    wait_safe(leader, a)
+    wait_safe(a, b)
+    check("quorum" in risks(a, a), "a node counts on a member that it cannot ask")
     for words in ("leader", "transfer", a.name), ("node", "remove", leader.name, "--yes"):
         said = leader.ctl(*words, ok=False)
         check(said.returncode and "link" in said.stderr, f"{words}: {said}")
