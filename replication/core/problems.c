@@ -13,10 +13,8 @@ static void jump_say(struct replication *r, struct conditions *out)
     char median[UTC_TEXT_SIZE], trusted[UTC_TEXT_SIZE];
     utc_text(replication_median_ms(r), UTC_SECOND, median);
     utc_text(replication_trusted_ms(r), UTC_SECOND, trusted);
-    condition_add(out, CONDITION_CLOCK_JUMP,
-                  "the cluster's clocks have jumped, and show %s instead of %s: correct them, or if they are "
-                  "right, run mailctl cluster confirm-time",
-                  median, trusted);
+    condition_add(out, CONDITION_CLOCK_JUMP, "the cluster's clocks have jumped, and show %s instead of %s", median,
+                  trusted);
 }
 
 static void clock_say(struct replication *r, struct conditions *out)
@@ -30,8 +28,8 @@ static void clock_say(struct replication *r, struct conditions *out)
     const struct peer *leader = core_peer(r, core_leader(r));
     int64_t delay = leader ? leader->health.link.last_ms : 0; /* the cluster's time arrives late */
     if (ahead > CLUSTER_TIME_SAY_MS + delay || ahead < -CLUSTER_TIME_SAY_MS)
-        condition_add(out, CONDITION_CLOCK_SKEW, "its clock is %lld s %s: synchronize it with NTP",
-                      (long long)llabs(ahead) / 1000, ahead > 0 ? "ahead" : "behind");
+        condition_add(out, CONDITION_CLOCK_SKEW, "its clock is %lld s %s", (long long)llabs(ahead) / 1000,
+                      ahead > 0 ? "ahead" : "behind");
 }
 
 /* The body link to a node that was away is redialed on its own schedule, and so can come up after the control link. */
@@ -46,8 +44,7 @@ static void bodies_say(struct replication *r, struct conditions *out)
         bool linked = p && p->in_config && core_link(r, p->id) && p->health.linked_ms; /* else it is gone altogether */
         if (linked && clock_steady_ms() - p->health.linked_ms >= BODY_REDIAL_MS)
             condition_add(out, CONDITION_BODY_PORT_UNREACHABLE,
-                          "it cannot connect to the port after %s, which transfers message bodies: check the firewall",
-                          p->address);
+                          "it cannot connect to the port after %s, which transfers message bodies", p->address);
     }
 }
 
@@ -82,10 +79,8 @@ static void links_say(struct replication *r, struct conditions *out)
         const bool is_linked = core_link(r, p->id), is_dialled = p->out && link_is_up(p->out);
         const bool is_cut = !is_linked && has_joined && peer_is_replica(p) && is_seen_by_others(r, p->id, now);
         if (has_lasted(&p->one_way_ms, p->in_config && is_linked && !is_dialled, now, ONE_WAY_MS))
-            condition_add(
-                out, CONDITION_PEER_PORT_UNREACHABLE,
-                "it cannot connect to %s, although that node (%s) connects to it: check the address and the firewall",
-                p->address, p->name);
+            condition_add(out, CONDITION_PEER_PORT_UNREACHABLE,
+                          "it cannot connect to %s, although that node (%s) connects to it", p->address, p->name);
         if (has_lasted(&p->cut_ms, is_cut, now, BROKEN_MS))
             condition_add(out, CONDITION_LINK_BROKEN,
                           "it has no link to %s (%s), which other nodes reach: check the route and the firewall",
@@ -99,9 +94,7 @@ static void refusal_say(struct replication *r, struct conditions *out)
     if (core_leader(r) != 0 || !r->refused)
         return;
     if (r->refused == ERR_VERSION)
-        condition_add(out, CONDITION_VERSION_TOO_OLD,
-                      "rejected by the cluster, which uses a newer format: install the cluster's version on this "
-                      "node and restart it");
+        condition_add(out, CONDITION_VERSION_TOO_OLD, "rejected by the cluster, which uses a newer format");
     else
         condition_add(out, CONDITION_NOT_A_MEMBER,
                       "rejected by the cluster, because it was removed or runs on an old copy of its disk: to "
@@ -124,10 +117,7 @@ static bool has_other_replica(const struct replication *r)
 static void single_copy_say(struct replication *r, struct conditions *out)
 {
     if (r->c.voters_target > 1 && !has_other_replica(r) && identity_recovered(r->data_dir))
-        condition_add(
-            out, CONDITION_SINGLE_COPY,
-            "there is only one copy of the mail after the recovery or restore: add nodes with mailctl node add, "
-            "or set voters = 1 in [peer] of maild.conf to stay with a single node");
+        condition_add(out, CONDITION_SINGLE_COPY, "there is only one copy of the mail after the recovery or restore");
 }
 
 void problems_write(struct replication *r, struct conditions *out)
