@@ -448,14 +448,7 @@ void outages_problems(struct outages *o, struct conditions *out)
     pthread_mutex_lock(&o->lock);
     for (unsigned i = 0; i < OUTAGES; i++)
         condition_add(out, codes[i], "%s", o->texts[i]);
-    pthread_mutex_unlock(&o->lock);
-}
-
-void outages_notices(struct outages *o, json_t *notices)
-{
-    pthread_mutex_lock(&o->lock);
-    if (o->notice[0])
-        json_object_set_new(notices, "provider-rejects-mail", json_string(o->notice));
+    condition_add(out, CONDITION_PROVIDER_REJECTS_MAIL, "%s", o->notice);
     pthread_mutex_unlock(&o->lock);
 }
 

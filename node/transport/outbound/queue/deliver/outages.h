@@ -28,7 +28,6 @@ void outages_settled(struct outages *o, const struct target *t);
 void outages_tick(struct outages *o);                             /* about once a second, with no view open */
 void outages_retest(struct outages *o);                           /* at the next tick */
 void outages_problems(struct outages *o, struct conditions *out); /* any thread */
-void outages_notices(struct outages *o, json_t *notices);         /* adds to {code: text}. Any thread */
 int64_t outages_last_delivery_ms(const struct outages *o);        /* steady clock; 0: none. Any thread */
 
 #endif
