@@ -20,6 +20,7 @@
 #include "node/check_config.h"
 #include "node/core/cluster/crash_sync.h"
 #include "node/core/cluster/debts.h"
+#include "node/core/cluster/health_report.h"
 #include "node/core/cluster/names.h"
 #include "node/core/cluster/disruption_0_8.h"
 #include "node/core/cluster/rolling_restart.h"
@@ -32,7 +33,6 @@
 #include "node/transport/domain/topology.h"
 #include "node/admin/api/endpoint.h"
 #include "node/frontend/http/health.h"
-#include "node/frontend/http/page/page.h"
 #include "node/frontend/http/server.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/frontend/jmap/jmap.h"
@@ -530,6 +530,7 @@ static void check(uv_timer_t *t)
     if (n->services.replication) {
         replication_listening(n->services.replication, n->serving == SERVING_OPEN && n->config->clients);
         node_problems_report(n, &now);
+        health_report_tick(n->health_report);
     }
     if (!n->told_ready && ((n->serving == SERVING_OPEN && now.writable) || !n->services.replication)) {
         n->told_ready = true;
@@ -798,17 +799,14 @@ static int http_start(struct node *n, struct err_detail *e)
                                                                         .home = &n->loop.queue,
                                                                         .node = n->config->name,
                                                                         .not_ready = &n->health.not_ready,
-                                                                        .now = &n->health.now,
-                                                                        .probe_passes = &n->any_probe_passes});
+                                                                        .now = &n->health.now});
+    n->health.report = n->health_report;
     if (!n->config->http_listen)
         return 0;
     health_report_metrics(n->health_report, n->metrics);
     backup_age_metrics(n->metrics, &n->services);
     backup_records_metrics(n->metrics, &n->services);
-    n->page = page_new(n->health_report, &n->http);
-    memcpy(n->routes, n->health.routes, sizeof n->health.routes);
-    n->routes[HEALTH_ROUTES] = page_route(n->page);
-    int r = http_open(&n->loop, n->config->http_listen, n->routes, HEALTH_ROUTES + 1, &n->http, e);
+    int r = http_open(&n->loop, n->config->http_listen, n->health.routes, HEALTH_ROUTES, &n->http, e);
     if (r == 0)
         http_serve(n->http, n->http_server, n->config->http_admin);
     return r;
@@ -944,7 +942,6 @@ void node_free(struct node **np)
     tiering_free(&n->services);
     directory_sync_free(&n->directory_sync);
     storage_monitor_free(&n->storage_monitor);
-    page_free(&n->page);
     probe_free(&n->probe);
     readiness_free(&n->readiness);
     read_only_free(&n->services.read_only.control);

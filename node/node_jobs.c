@@ -143,7 +143,6 @@ static int alerts_run(struct background_job *job)
 {
     struct node *n = job->state;
     alerts_tick(n->alerts, n->draining, n->stopping, &job->conditions);
-    n->any_probe_passes = alerts_probe_passes(n->alerts);
     return 0;
 }
 

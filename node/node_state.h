@@ -67,17 +67,14 @@ struct node {
     _Atomic(struct queue *) queue; /* services.queue, for the applier's thread */
     struct health health;
     struct health_report *health_report;
-    struct page *page;
     struct probe *probe;
     struct readiness *readiness;
     struct alerts *alerts;
-    bool any_probe_passes;
     struct condition_set has; /* what it has last reported */
     struct disk_watch disk_watch;
     struct disk_usage *disk_usage;
     struct ownership_watch ownership_watch;
     struct uptime *uptime;
-    struct http_route routes[HEALTH_ROUTES + 1];
     uv_timer_t check;
     uv_signal_t signals[3];
     enum serving serving;

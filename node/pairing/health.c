@@ -7,32 +7,17 @@
 static const char *const fields[] = {"users", "messages", "bytes", "metadata_bytes", "nodes", "problems"};
 enum { FIELD_N = sizeof fields / sizeof fields[0], NAMES_MAX = 100 };
 
-struct inquiry {
-    struct health_report_request request;
-    struct frame *job;
-    uint64_t nodes, problems;
-};
-
-static void reported(struct health_report_request *request, json_t *data)
-{
-    struct inquiry *i = container_of(request, struct inquiry, request);
-    i->nodes = json_array_size(json_object_get(data, "members"));
-    i->problems = json_array_size(json_object_get(data, "problems"));
-    frame_wake(i->job);
-}
-
 int pair_health_serve(struct pair_request *r)
 {
-    struct inquiry i = {.request.done = reported, .job = r->job};
     struct store_stats stats;
     store_stats(r->services->store, &stats);
-    health_report_get(*r->services->pairing->health, &i.request);
-    int rc = frame_wait(r->job);
-    const uint64_t values[FIELD_N] = {stats.accounts, stats.messages, stats.body_bytes,
-                                      stats.used,     i.nodes,        i.problems};
+    const json_t *health = health_report_get(*r->services->pairing->health);
+    const size_t nodes = json_array_size(json_object_get(health, "members"));
+    const size_t problems = json_array_size(json_object_get(health, "problems"));
+    const uint64_t values[FIELD_N] = {stats.accounts, stats.messages, stats.body_bytes, stats.used, nodes, problems};
     for (unsigned k = 0; k < FIELD_N; k++)
         buf_put_u64(&r->reply, values[k]);
-    return rc;
+    return 0;
 }
 
 static void domains_describe(struct frame *job, uint64_t cluster, json_t *row)

@@ -7,8 +7,7 @@ enum { INTERVAL_MS = 2000, EVENTS_MAX = 30 };
 
 struct stream {
     struct api_request *request;
-    struct health_report_request report;
-    uv_timer_t timer; /* inactive while the report is being made */
+    uv_timer_t timer;
     unsigned sent;
 };
 
@@ -28,14 +27,9 @@ static void stream_end(struct stream *s)
 static void interval_over(uv_timer_t *timer)
 {
     struct stream *s = timer->data;
-    health_report_get(s->request->host->health_report, &s->report);
-}
-
-static void report_got(struct health_report_request *report, json_t *data)
-{
-    struct stream *s = container_of(report, struct stream, report);
     bool wanted = !s->request->call->gone && api_is_still_authorized(s->request);
-    if (wanted && api_event(s->request, "health", data) && ++s->sent < EVENTS_MAX)
+    if (wanted && api_event(s->request, "health", health_report_get(s->request->host->health_report)) &&
+        ++s->sent < EVENTS_MAX)
         uv_timer_start(&s->timer, interval_over, INTERVAL_MS, 0);
     else
         stream_end(s);
@@ -52,7 +46,6 @@ static void health_events(struct api_request *r)
 {
     struct stream *s = mem_zalloc(sizeof *s);
     s->request = r;
-    s->report.done = report_got;
     uv_timer_init(&r->host->loop->uv, &s->timer);
     s->timer.data = s;
     r->call->owner = s;

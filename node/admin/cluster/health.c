@@ -3,23 +3,9 @@
 
 #include "node/core/cluster/health_report.h"
 
-struct health_call {
-    struct health_report_request request;
-    struct admin_call *call;
-};
-
-static void report_got(struct health_report_request *request, json_t *data)
-{
-    struct health_call *h = container_of(request, struct health_call, request);
-    admin_ok(h->call, json_deep_copy(data));
-    mem_free(h);
-}
-
 static void cluster_health(struct admin_call *c)
 {
-    struct health_call *h = mem_zalloc(sizeof *h);
-    *h = (struct health_call){.request.done = report_got, .call = c};
-    health_report_get(c->host->health_report, &h->request);
+    admin_ok(c, json_deep_copy(health_report_get(c->host->health_report)));
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */
@@ -29,7 +15,7 @@ ADMIN_OPERATION(cluster_health, 50, cluster_health,
     .name = "cluster health",
     .looks = true,
     .summary = "Show the data of the status page: nodes, load, and problems with advice",
-    .about = "With --json, prints what the status page reads from /status.json. The data is at most a second old, and "
+    .about = "With --json, prints what the status page reads from /status.json. The data is at most two seconds old, and "
              "names no users. A problem that all nodes share is listed once.\n\n"
              "The exit status is 0 whatever the data says. For monitoring scripts, use `mailctl status`.",
     .manual = "guide/monitoring.md",

@@ -8,17 +8,14 @@
 
 #include <stdlib.h>
 
-enum { FRESH_MS = 900, ASK_MS = 1000 };
+enum { ASK_MS = 1000 };
 
 struct health_report {
     struct health_report_source source;
-    struct replication_status status;
-    bool asking;
-    struct list waiting;
-    int64_t made_ms; /* steady clock; 0: never */
-    json_t *data;
-    struct conditions conditions;
-    unsigned counts[CONDITION_CODES]; /* when `data` was made */
+    struct replication_status asked, status;
+    struct conditions arriving, conditions; /* of the two */
+    int64_t due_ms;                         /* steady clock; INT64_MAX: it is asking */
+    json_t *data;                           /* NULL: not yet made from `status` */
 };
 
 static json_t *member_json(const struct replication_status *s, const struct member_status *m)
@@ -67,8 +64,9 @@ static json_t *problem_row(const struct condition *c, const json_t *shown, json_
                      slice_starts(slice_str(fix[0] ? fix : command), SLICE_LITERAL("mailctl ")), "grave", is_grave);
 }
 
-json_t *health_report_problems(const struct replication_status *s, bool probe_passes)
+json_t *health_report_problems(const struct replication_status *s)
 {
+    const bool probe_passes = conditions_find(s->conditions, CONDITION_PROBE_PASSES) != NULL;
     json_t *problems = json_array();
     CONDITIONS_EACH(c, s->conditions) {
         bool is_first;
@@ -108,9 +106,7 @@ static void members_write(struct health_report *r, json_t *root)
     }
     json_object_set_new(root, "members", members);
     problems_find(s, r->source.services);
-    CONDITIONS_EACH(c, s->conditions)
-        r->counts[c->code]++;
-    json_object_set_new(root, "problems", health_report_problems(s, *r->source.probe_passes));
+    json_object_set_new(root, "problems", health_report_problems(s));
 }
 
 static void mail_write(struct health_report *r, json_t *root)
@@ -131,72 +127,57 @@ static void mail_write(struct health_report *r, json_t *root)
                                   (json_int_t)t.held, "oldest_s", (json_int_t)(age > 0 ? age : 0)));
 }
 
-static void report_write(struct health_report *r)
+json_t *health_report_get(struct health_report *r)
 {
-    json_t *root = json_pack("{s:s, s:b, s:b, s:s?, s:i, s:i}", "node", r->source.node, "member",
-                             r->source.services->replication != NULL, "given_up", r->source.services->given_up != 0,
-                             "not_ready", *r->source.not_ready, "voters", (int)r->source.now->voters, "reachable",
-                             (int)r->source.now->voters_reachable);
+    const struct health_report_source *source = &r->source;
+    if (r->data && r->status.n > 0)
+        return r->data;
     json_decref(r->data);
-    r->data = root;
-    memset(r->counts, 0, sizeof r->counts);
-    if (r->source.services->replication) {
-        members_write(r, root);
-        mail_write(r, root);
+    r->data = json_pack("{s:s, s:b, s:b, s:s?, s:i, s:i}", "node", source->node, "member",
+                        source->services->replication != NULL, "given_up", source->services->given_up != 0, "not_ready",
+                        *source->not_ready, "voters", (int)source->now->voters, "reachable",
+                        (int)source->now->voters_reachable);
+    if (source->services->replication && r->status.n > 0) {
+        members_write(r, r->data);
+        mail_write(r, r->data);
     }
+    return r->data;
 }
 
 static void status_got(struct task *t)
 {
-    struct health_report *r = container_of(t, struct health_report, status.task);
-    report_write(r);
-    r->made_ms = clock_steady_ms();
-    while (!list_empty(&r->waiting)) {
-        struct health_report_request *request = container_of(r->waiting.next, struct health_report_request, link);
-        list_remove(&request->link);
-        request->done(request, r->data);
-    }
-    r->asking = false;
+    struct health_report *r = container_of(t, struct health_report, asked.task);
+    conditions_close(&r->conditions);
+    r->conditions = r->arriving;
+    r->arriving = (struct conditions){};
+    r->status = r->asked;
+    r->status.conditions = &r->conditions;
+    json_decref(r->data);
+    r->data = NULL;
+    r->due_ms = r->status.leader ? clock_beat_ms(clock_steady_ms(), ASK_MS) : 0;
 }
 
-static bool is_fresh(const struct health_report *r)
+void health_report_tick(struct health_report *r)
 {
-    return r->made_ms && clock_steady_ms() - r->made_ms < FRESH_MS;
-}
-
-static void members_ask(struct health_report *r)
-{
-    if (r->asking)
+    if (clock_steady_ms() < r->due_ms)
         return;
-    r->asking = true;
-    r->status = (struct replication_status){
-        .task.run = status_got, .home = r->source.home, .timeout_ms = ASK_MS, .conditions = &r->conditions};
-    replication_status(r->source.services->replication, &r->status);
+    r->due_ms = INT64_MAX;
+    r->asked = (struct replication_status){
+        .task.run = status_got, .home = r->source.home, .timeout_ms = ASK_MS, .conditions = &r->arriving};
+    replication_status(r->source.services->replication, &r->asked);
 }
 
-void health_report_get(struct health_report *r, struct health_report_request *request)
-{
-    struct replication *replication = r->source.services->replication;
-    if (!replication)
-        report_write(r);
-    if (!replication || is_fresh(r)) {
-        request->done(request, r->data);
-        return;
-    }
-    list_append(&r->waiting, &request->link);
-    members_ask(r);
-}
-
-/* A scrape never waits for other nodes: it gets the last report, and starts the next one. */
 static void problems_write(void *arg, const char *name, struct buf *out)
 {
     struct health_report *r = arg;
+    unsigned counts[CONDITION_CODES] = {};
+    (void)health_report_get(r); /* adds the cluster's conditions */
+    CONDITIONS_EACH(c, &r->conditions)
+        counts[c->code]++;
     for (size_t i = 0; i < CONDITION_CODES; i++)
         if (condition_kinds[i].severity >= SEVERITY_WARNING)
             buf_printf(out, "%s{code=\"%s\",grave=\"%s\"} %u\n", name, condition_kinds[i].code,
-                       condition_kinds[i].severity == SEVERITY_CRITICAL ? "yes" : "no", r->counts[i]);
-    if (r->source.services->replication && !is_fresh(r))
-        members_ask(r);
+                       condition_kinds[i].severity == SEVERITY_CRITICAL ? "yes" : "no", counts[i]);
 }
 
 static double quarantined_read(void *store)
@@ -206,10 +187,8 @@ static double quarantined_read(void *store)
 
 void health_report_metrics(struct health_report *r, struct metrics *m)
 {
-    metrics_gauge_family(
-        m, "merlion_problems",
-        "Problems of the whole cluster, as mailctl status on this node lists them; up to one scrape old",
-        problems_write, r);
+    metrics_gauge_family(m, "merlion_problems",
+                         "Problems of the whole cluster, as mailctl status on this node lists them", problems_write, r);
     metrics_gauge(m, "merlion_queue_quarantined",
                   "Quarantined messages; a lower bound if more than 5,000 messages are queued", NULL, quarantined_read,
                   r->source.services->store);
@@ -219,7 +198,6 @@ struct health_report *health_report_new(const struct health_report_source *sourc
 {
     struct health_report *r = mem_zalloc(sizeof *r);
     r->source = *source;
-    list_init(&r->waiting);
     return r;
 }
 
@@ -229,6 +207,7 @@ void health_report_free(struct health_report **r)
         return;
     json_decref((*r)->data);
     conditions_close(&(*r)->conditions);
+    conditions_close(&(*r)->arriving);
     mem_free(*r);
     *r = NULL;
 }

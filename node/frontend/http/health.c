@@ -1,6 +1,8 @@
 #include "node/frontend/http/health.h"
 
 #include "base/clock.h"
+#include "base/json.h"
+#include "node/core/cluster/health_report.h"
 #include "node/frontend/http/health_metrics.h"
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/transport/relay/relay.h"
@@ -86,6 +88,14 @@ static void metrics_route(void *arg, struct http_reply *reply)
         metrics_write(h->metrics, &h->text);
     }
     buf_append_slice(&reply->body, buf_slice(&h->text));
+}
+
+static void status_route(void *arg, struct http_reply *reply)
+{
+    const struct health *h = arg;
+    reply->content_type = "application/json";
+    reply->fields = "Cross-Origin-Resource-Policy: same-origin\r\n";
+    json_append(&reply->body, health_report_get(h->report), JSON_COMPACT);
 }
 
 void health_close(struct health *h)
@@ -184,12 +194,13 @@ void health_init(struct health *h, struct metrics *m, struct services *s, bool c
 {
     *h = (struct health){
         .metrics = m, .services = s, .clients = clients, .not_ready = "starting", .not_read_ready = "starting"};
-    h->routes[0] = (struct http_route){"/healthz", healthz, h, NULL};
-    h->routes[1] = (struct http_route){"/readyz", readyz, h, NULL};
-    h->routes[2] = (struct http_route){"/metrics", metrics_route, h, NULL};
-    h->routes[3] = (struct http_route){"/readyz/read", readyz_read, h, NULL};
-    h->routes[4] = (struct http_route){"/balancer/aside", balancer_aside, h, NULL};
-    h->routes[5] = (struct http_route){"/readyz/read-only", readyz_read_only, h, NULL};
+    h->routes[0] = (struct http_route){"/healthz", healthz, h};
+    h->routes[1] = (struct http_route){"/readyz", readyz, h};
+    h->routes[2] = (struct http_route){"/metrics", metrics_route, h};
+    h->routes[3] = (struct http_route){"/readyz/read", readyz_read, h};
+    h->routes[4] = (struct http_route){"/balancer/aside", balancer_aside, h};
+    h->routes[5] = (struct http_route){"/readyz/read-only", readyz_read_only, h};
+    h->routes[6] = (struct http_route){"/status.json", status_route, h};
     const struct {
         const char *name, *help;
         uint64_t *field;

@@ -1,4 +1,4 @@
-/* /healthz, /readyz, /readyz/read, /readyz/read-only, /balancer/aside and /metrics. Main loop. */
+/* /healthz, /readyz, /readyz/read, /readyz/read-only, /balancer/aside, /metrics and /status.json. Main loop. */
 #ifndef NODE_HTTP_HEALTH_H
 #define NODE_HTTP_HEALTH_H
 
@@ -7,7 +7,7 @@
 #include "node/core/runtime/services.h"
 #include "replication/health.h"
 
-enum { HEALTH_ROUTES = 6 };
+enum { HEALTH_ROUTES = 7 };
 
 struct health {
     struct http_route routes[HEALTH_ROUTES];
@@ -21,6 +21,7 @@ struct health {
     const char *upgrade_waits;            /* upgrade_gate.waits; may be NULL */
     bool stands_aside;                    /* ways_stands_aside */
     struct proxy_watch *proxy_watch;
+    struct health_report *report;
     int64_t member_ms; /* steady: since when the node is a member; 0: it is none */
     bool had_leader;
     unsigned workers_hung; /* the node sets these two before health_set */

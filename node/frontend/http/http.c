@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { CONNECTIONS_MAX = 64, IDLE_MS = 60000, READY_MS = 10000, LINGER_MS = 1000, TICK_MS = 1000 };
+enum { CONNECTIONS_MAX = 64, IDLE_MS = 60000, LINGER_MS = 1000, TICK_MS = 1000 };
 enum { QUEUED_MAX = 1024 * 1024 }; /* answers to pipelined requests that may wait */
 enum { TURN_US = 5000 }; /* for all connections' requests, one each at least; then the loop's other work goes on */
 
@@ -37,7 +37,7 @@ struct connection {
     struct session *session;
     uv_idle_t turn; /* active when the session has woken its host */
     struct http_handler routes;
-    const struct http_route *route; /* of the request that waits for http_wake */
+    const struct http_route *route; /* of the request that is being read */
     int64_t active_ms;              /* uv_now of the last traffic */
     uint64_t traffic;
     bool has_input; /* that the session has not taken yet */
@@ -79,11 +79,10 @@ static bool route_begin(struct http_handler *handler, const struct http_request 
     return c->route != NULL;
 }
 
-static void route_answer(struct connection *c)
+static void route_end(struct http_handler *handler, const struct http_request *)
 {
+    struct connection *c = container_of(handler, struct connection, routes);
     const struct http_route *route = c->route;
-    if (route->ready && !route->ready(route->arg))
-        return;
     c->route = NULL;
     struct http_reply reply = {
         .status = 200, .content_type = HTTP_TEXT_PLAIN, .fields = "", .client = c->session->peer.address};
@@ -91,12 +90,6 @@ static void route_answer(struct connection *c)
     http_respond(c->routes.session, &(struct http_response){reply.status, reply.content_type, slice_str(reply.fields)},
                  buf_slice(&reply.body));
     buf_close(&reply.body);
-}
-
-static void route_end(struct http_handler *handler, const struct http_request *r)
-{
-    (void)r;
-    route_answer(container_of(handler, struct connection, routes));
 }
 
 static void route_abort(struct http_handler *handler)
@@ -129,8 +122,6 @@ static void pump(uv_idle_t *turn)
     struct connection *c = turn->data;
     struct session *s = c->session;
     uv_idle_stop(turn);
-    if (c->route)
-        route_answer(c);
     output_send(c);
     if (c->has_input && takes_input(s))
         stream_resume(c->stream);
@@ -206,7 +197,7 @@ static void connection_tick(struct connection *c, int64_t now)
         c->active_ms = now;
     c->traffic = in + out;
     http_session_tick(http_session_of(s), has_output);
-    if (now - c->active_ms < (c->route ? READY_MS : s->ops->idle_timeout_ms(s)))
+    if (now - c->active_ms < s->ops->idle_timeout_ms(s))
         return;
     if (has_output)
         connection_close(c, 0);
@@ -328,15 +319,6 @@ void http_serve(struct http *h, struct http_server *server, bool admin)
 {
     h->server = server;
     h->surfaces = HTTP_SURFACE_OPERATOR | (admin ? HTTP_SURFACE_ADMIN : 0U);
-}
-
-void http_wake(struct http *h)
-{
-    LIST_EACH(it, tmp, &h->connections) {
-        struct connection *c = container_of(it, struct connection, link);
-        if (c->route)
-            host_wake(&c->host);
-    }
 }
 
 uint16_t http_port(const struct http *h)

@@ -22,8 +22,6 @@ struct http_route {
     const char *path; /* "/healthz"; exact */
     void (*handle)(void *arg, struct http_reply *reply);
     void *arg;
-    /* NULL, or whether there is an answer yet; if not, the request waits for http_wake, as long as a head may take. */
-    bool (*ready)(void *arg);
 };
 
 /* Listens on "ADDRESS:PORT" (port 0: any). The routes and what they point to stay the caller's and must live on.
@@ -32,8 +30,6 @@ int http_open(struct loop *loop, const char *address, const struct http_route *r
               struct http **h_r, struct err_detail *e);
 /* Also serves the status page, and with `admin` the console and the server's mounts. The server must outlive the port. */
 void http_serve(struct http *h, struct http_server *server, bool admin);
-/* Requests that wait are looked at again, from the loop. */
-void http_wake(struct http *h);
 uint16_t http_port(const struct http *h);
 /* On its loop. Cuts connections; memory goes when the loop has turned. Nulls the pointer. */
 void http_close(struct http **h);

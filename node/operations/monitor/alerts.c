@@ -34,7 +34,7 @@ struct alerts {
     struct alert_ledger *ledger; /* the outbox's */
     struct list levels;
     struct alert_observation seen; /* in the last round */
-    bool in_round, decides, is_off, is_stopping, any_probe_passes;
+    bool in_round, decides, is_off, is_stopping;
     bool probe_passes;             /* so a majority exists, even if this node is cut off from it */
     int64_t round_ms, observed_ms; /* steady: when the last round began and ended */
     uint64_t applied;              /* when the settings were read */
@@ -225,16 +225,10 @@ static void observe(struct alerts *a, json_t *const *answers, unsigned n)
     a->observed_ms = now;
     a->seen.clock_ms = replication_clock_ms(a->services->replication);
     alerts_0_8_exchange(&a->status, answers, n, a->health_0_8);
-    a->any_probe_passes = conditions_find(&a->found, CONDITION_PROBE_PASSES) != NULL;
     problems_find_unserved(&a->status, INT64_MAX); /* at once, as its level does the waiting */
     problems_find(&a->status, a->services);
     alert_problems_find(&a->seen, a->ledger);
     alert_levels_advance(&a->levels, a->ledger, &a->seen);
-}
-
-bool alerts_probe_passes(const struct alerts *a)
-{
-    return a->any_probe_passes;
 }
 
 static int by_rank(const void *left, const void *right)

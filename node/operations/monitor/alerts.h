@@ -21,9 +21,6 @@ void alerts_free(struct alerts **a); /* after the loop has ended */
  * notifications to the others, and does not count as drained: a stop alone is no planned maintenance. */
 void alerts_tick(struct alerts *a, bool is_drained, bool is_stopping, struct conditions *found);
 
-/* Did the probe of any node pass in the last round? */
-bool alerts_probe_passes(const struct alerts *a);
-
 /* ---- for operations, on a member ---- */
 
 /* With its channels read again; NULL if the node is stopping. */

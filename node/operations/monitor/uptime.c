@@ -12,7 +12,7 @@ enum {
     LEAST_PAUSE_MS = 2000,
     WRITE_WAIT_MS = 2000,
     CLOCK_STEP_MS = 2000,
-    FAILURES_MAX = 16,
+    CAUSE_MS = 2000,
     MARK_SPAN_S = 31 * 24 * UPTIME_HOUR_S, /* bounds the work for one sample */
 };
 
@@ -30,9 +30,8 @@ struct uptime {
     int64_t repeat_end_s;    /* the time before this has passed before */
     int64_t marked_s;        /* up to here, that is on record */
     struct health_report *health;
-    struct health_report_request request;
-    struct probe_sample failures[FAILURES_MAX]; /* wait for that request, to be added again with a fuller cause */
-    unsigned failure_n;
+    struct probe_sample failure; /* is added again at failure_ms, when the health report knows its cause */
+    int64_t failure_ms;          /* steady clock; 0: none waits */
     enum uptime_outbound outbound;
     int64_t outbound_failing_ms;
 
@@ -224,16 +223,6 @@ static int writer_run(struct background_job *job)
 
 /* ---- samples ---- */
 
-static void health_got(struct health_report_request *request, json_t *health)
-{
-    struct uptime *u = container_of(request, struct uptime, request);
-    struct buf series = {0};
-    for (unsigned i = 0; i < u->failure_n; i++)
-        uptime_sample_add(&u->failures[i], health, &series);
-    u->failure_n = 0;
-    pending_add(u, &series);
-}
-
 /* A success under a wrong date would hide what really happened then. A node that has started without a quorum has only its own
  * clock, which is good enough for failures, unless it has gone back. */
 static bool is_dated_reliably(struct uptime *u, const struct probe_sample *s, bool clock_known)
@@ -285,21 +274,26 @@ static void sampled(void *arg, const struct probe_sample *sample)
         u->pending.measured_s = end_s;
     u->pending.is_gap_explained = false;
     pthread_mutex_unlock(&u->lock);
-    uptime_sample_add(&s, NULL, &series);
+    uptime_sample_add(&s, probe_sample_has(&s, PROBE_DOWN) ? health_report_get(u->health) : NULL, &series);
     if (u->outbound)
         uptime_series_add_run(&series, s.time_ms / 1000, end_s, (uint32_t)u->outbound << UPTIME_OUTBOUND_SHIFT, "");
     pending_add(u, &series);
     uptime_alarm_sample(&u->alarm, &s);
-    if (!probe_sample_has(&s, PROBE_DOWN) || u->failure_n == FAILURES_MAX)
-        return;
-    u->failures[u->failure_n++] = s;
-    if (u->failure_n == 1)
-        health_report_get(u->health, &u->request);
+    if (probe_sample_has(&s, PROBE_DOWN) && !u->failure_ms) {
+        u->failure = s;
+        u->failure_ms = clock_steady_ms() + CAUSE_MS;
+    }
 }
 
 void uptime_sender_note(struct uptime *u, const struct uptime_sender *sender)
 {
     u->outbound = uptime_outbound_judge(sender, clock_steady_ms(), &u->outbound_failing_ms);
+    if (u->failure_ms && clock_steady_ms() >= u->failure_ms) {
+        struct buf series = {0};
+        uptime_sample_add(&u->failure, health_report_get(u->health), &series);
+        pending_add(u, &series);
+        u->failure_ms = 0;
+    }
 }
 
 static void asked(void *arg, struct asked *a)
@@ -320,9 +314,7 @@ struct uptime *uptime_new(struct services *s, const char *data_dir, struct probe
     struct uptime *u = mem_alloc(sizeof *u);
     *u = (struct uptime){.services = s,
                          .data_dir = data_dir,
-
                          .health = health,
-                         .request.done = health_got,
                          .alarm = {.services = s, .questions = questions},
                          .lock = PTHREAD_MUTEX_INITIALIZER};
     probe_observe(probe, sampled, u);

@@ -25,17 +25,6 @@ static void not_ready(void *arg, struct http_reply *r)
     buf_append_str(&r->body, arg);
 }
 
-/* Asked for, there is no answer yet; there is when it was made. */
-static _Atomic unsigned asked;
-static _Atomic bool made;
-
-static bool later_ready(void *arg)
-{
-    (void)arg;
-    atomic_fetch_add(&asked, 1);
-    return atomic_load(&made);
-}
-
 /* Takes a while, as /metrics may; the first one until somebody else has asked as well. */
 static _Atomic unsigned slow_n;
 static unsigned slow_before; /* whoever else was answered */
@@ -58,11 +47,8 @@ static void other(void *arg, struct http_reply *r)
 }
 
 static char reason_text[] = "no quorum\n";
-static const struct http_route routes[] = {{"/healthz", health, NULL, NULL},
-                                           {"/readyz", not_ready, reason_text, NULL},
-                                           {"/later", health, NULL, later_ready},
-                                           {"/slow", slow, NULL, NULL},
-                                           {"/fast", other, NULL, NULL}};
+static const struct http_route routes[] = {
+    {"/healthz", health, NULL}, {"/readyz", not_ready, reason_text}, {"/slow", slow, NULL}, {"/fast", other, NULL}};
 
 enum { ROUTE_N = sizeof routes / sizeof routes[0] };
 
@@ -217,39 +203,6 @@ static void limits(void **state)
     close(open);
 }
 
-static void wake_task(struct task *t)
-{
-    http_wake(((struct stop *)t)->server->http);
-}
-
-/* Nobody else waits for an answer that takes a while, and who hangs up meanwhile is forgotten. */
-static void answers_that_wait(void **state)
-{
-    (void)state;
-    struct server s;
-    static const char request[] = "GET /later HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
-    char out[4096];
-    server_open(&s);
-    int waits = dial(&s), gone = dial(&s);
-    assert_int_equal(send(waits, request, sizeof request - 1, 0), sizeof request - 1);
-    assert_int_equal(send(gone, request, sizeof request - 1, 0), sizeof request - 1);
-    while (atomic_load(&asked) < 2)
-        usleep(1000);
-    close(gone);
-    talk(&s, rows[0].request, strlen(rows[0].request), 4096, out, sizeof out);
-    assert_non_null(strstr(out, "200 OK"));
-    assert_int_equal(recv(waits, out, sizeof out, MSG_DONTWAIT), -1);
-    atomic_store(&made, true);
-    struct stop t = {.task.run = wake_task, .server = &s};
-    task_post(&s.loop.queue, &t.task);
-    ssize_t n = recv(waits, out, sizeof out - 1, 0);
-    assert_true(n > 0);
-    out[n] = 0;
-    assert_non_null(strstr(out, "200 OK"));
-    close(waits);
-    server_close(&s);
-}
-
 /* Many requests in one packet, with answers too short to fill anything: all else on the loop goes on, however many connections do
  * that. */
 static void turns_of(unsigned connections, unsigned most)
@@ -334,9 +287,8 @@ static void proxy_headers(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(requests),     cmocka_unit_test(keep_alive),
-                                       cmocka_unit_test(limits),       cmocka_unit_test(answers_that_wait),
-                                       cmocka_unit_test(turns),        cmocka_unit_test(bad_addresses),
-                                       cmocka_unit_test(proxy_headers)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(requests),      cmocka_unit_test(keep_alive),
+                                       cmocka_unit_test(limits),        cmocka_unit_test(turns),
+                                       cmocka_unit_test(bad_addresses), cmocka_unit_test(proxy_headers)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

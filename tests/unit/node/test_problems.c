@@ -76,7 +76,7 @@ static void the_page_explains_each_problem(void **)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         condition_add_received(&found, slice_str(rows[i].code), SLICE_LITERAL("n2"), slice_str(rows[i].detail), 0);
         status.leader = rows[i].led;
-        json_t *problems = health_report_problems(&status, true), *p = json_array_get(problems, 0);
+        json_t *problems = health_report_problems(&status), *p = json_array_get(problems, 0);
         char *text = json_dumps(problems, 0);
         assert_null(strstr(text, "192.0.2.7"));
         assert_int_equal(json_array_size(problems), rows[i].title != NULL);
@@ -125,7 +125,7 @@ static void what_all_nodes_share_is_listed_once(void **)
         condition_add_for(&found, CONDITION_FILTER_UNREACHABLE, status.members[i].name, "no filter");
         condition_add_for(&found, CONDITION_CLOCK_SKEW, status.members[i].name, "%s", i < 2 ? "late" : "early");
     }
-    json_t *problems = health_report_problems(&status, true);
+    json_t *problems = health_report_problems(&status);
     assert_int_equal(json_array_size(json_object_get(json_array_get(problems, 0), "nodes")), 3);
     assert_int_equal(json_array_size(json_object_get(json_array_get(problems, 1), "nodes")), 1);
     assert_column(problems, "title", "Every node: no filter\nn1: late\nn2: late\nn3: early\n");
@@ -137,7 +137,7 @@ static void half_of_the_nodes_are_not_every_node(void **)
     status.members[2].reachable = false;
     condition_add_for(&found, CONDITION_UNREACHABLE, "n3", "unreachable");
     condition_add_for(&found, CONDITION_UNREACHABLE, "n4", "unreachable");
-    assert_column(health_report_problems(&status, true), "title", "n3 is unreachable\nn4 is unreachable\n");
+    assert_column(health_report_problems(&status), "title", "n3 is unreachable\nn4 is unreachable\n");
 }
 
 static void equal_notices_are_merged(void **)
@@ -181,7 +181,7 @@ static void none_of_hundreds_vanishes(void **)
         assert_true(json_string_length(json_object_get(shown, "detail")) > 900);
         json_decref(shown);
     }
-    json_t *problems = health_report_problems(&status, true), *notices = notices_json(&found);
+    json_t *problems = health_report_problems(&status), *notices = notices_json(&found);
     assert_true(problem_n > 500);
     assert_int_equal(json_array_size(problems), problem_n);
     assert_int_equal(json_array_size(notices), notice_n);
