@@ -69,6 +69,7 @@ struct route_check *route_check_new(struct deliveries *all, const char *destinat
     struct store_view *v;
     c->pool = &all->pool;
     attempt_init(a, all->ground, 0, 0, 0);
+    a->is_direct = true; /* so that draining does not end it */
     a->destination = arena_copy(&a->arena, slice_str(destination));
     a->source_sender = arena_copy(&a->arena, slice_str(sender));
     a->sender_route = arena_copy(&a->arena, slice_str(sender_route));
