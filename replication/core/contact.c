@@ -6,7 +6,8 @@
 #include "replication/core/core.h"
 
 #include "base/clock.h"
-#include "replication/core/cluster_time.h"
+
+#include <stdlib.h>
 
 enum { REFUSED_MS = 300 };   /* a restart takes longer; a listener that is slow to come does not */
 enum { STALLED_MS = 20000 }; /* a node whose disk is stalled has had time to give its leases back */
@@ -35,6 +36,12 @@ void contact_leads(struct replication *r)
     r->judging_ms = clock_steady_ms();
 }
 
+static int later_first(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+    return (x < y) - (x > y);
+}
+
 int64_t contact_majority(struct replication *r, int64_t now)
 {
     int64_t heard[REPLICATION_MEMBERS_MAX + 1];
@@ -46,8 +53,8 @@ int64_t contact_majority(struct replication *r, int64_t now)
             heard[n++] = r->peers[i]->raft_ms;
     if (n < needed)
         return 0;
-    (void)cluster_time_middle(heard, n); /* sorts them */
-    return heard[n - needed];
+    qsort(heard, n, sizeof *heard, later_first);
+    return heard[needed - 1];
 }
 
 static bool dead(struct replication *r, const struct peer *p, int64_t now)
