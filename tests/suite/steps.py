@@ -132,6 +132,8 @@ def long() -> list[Step]:
         Step("build-tsan", build("tsan"), RELEASE),
         Step("unit-tsan", "tests/suite/unit build/tsan 3 -L 'io|store|replication|node'", TSAN, slots=SLOTS),
         *(Step(f"tsan-{name}", f"tests/cluster/run --tsan --quick {name}", TSAN, slots=2) for name in TSAN_SCENARIOS),
+        *(Step(f"mixed-{name}", f"tests/cluster/run --release --quick --mixed {node} {name}", RELEASE, slots=1)
+          for name, node in (("one-bad-node", 2), ("still-healthy", 2), ("ways-in", 3))),
         *(Step(f"full-{name}", f"tests/cluster/run --release {name}", RELEASE, slots=1)
           for name in scenarios() if has_full_size(name) and name not in LARGE_SCENARIOS),
         *(Step(f"full-{name}", f"tests/cluster/run --release {name}", RELEASE, slots=SLOTS, disk=True)

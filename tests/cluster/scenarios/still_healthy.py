@@ -71,12 +71,18 @@ class Lab:
         self.dir, self.resolver, self.processes, self.probes = directory, resolver, {}, True
         settings = [*(f"listener {name}.protocol=" for name in UNUSED_LISTENERS), "listener https.admin=no", "limits.password_cost=1",
                     f"queue.resolvers={resolver}", f"queue.ca_file={self.dir}/tls/ca.pem"]
-        self.cluster = Cluster(str(self.dir), BASE_PORT, build, settings=settings)
+        self.t, self.is_mixed = t, t.args.mixed and build == t.build
+        self.cluster = Cluster(str(self.dir), BASE_PORT, previous_release() if self.is_mixed else build, settings=settings)
+        self.cluster.build = build
         self.nodes, self.node = self.cluster.nodes, self.cluster.nodes[0]
         self.site = types.SimpleNamespace(t=t, remote_domain=lambda: "far.example")
         self.usual = {node: self.config(node) for node in self.nodes}
         for node in self.nodes:
             certificate_make(self.dir / "tls", node.name, f"{node.name}.example")
+            if self.is_mixed:
+                self.stop(node, signal.SIGTERM)
+                self.start(node, {})
+                wait_for(node.ready, LONG_PATIENCE_S, f"{node.name} does not return")
         certificate_make(self.dir / "tls", "other", "mail.other.example")
         self.node.ctl("domain", "add", DOMAIN)
         for user in (READER, SENDER, *TEAM):
@@ -106,7 +112,7 @@ class Lab:
         return {f"{section}.{key}": value for section in ini.sections() for key, value in ini[section].items()}
 
     def maild(self, node):
-        return [os.path.join(self.cluster.build, "maild"), "--config", node.conf]
+        return [self.t.maild(node.number) if self.is_mixed else os.path.join(self.cluster.build, "maild"), "--config", node.conf]
 
     def start(self, node, keys):
         """A node that refuses to start stays down."""

@@ -54,6 +54,10 @@ class Machine:
         lan.machines.append(self)
         self.power_on()
 
+    def install(self, maild):
+        """It takes effect at the next start of maild."""
+        sh(f"mkdir -p {self.dir}/bin; ln -sf {maild} {self.dir}/bin/maild")
+
     def power_on(self):
         """Keeps the disk, and starts the units that are enabled. Firewall rules and further interfaces are gone."""
         self.process = subprocess.Popen(["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
@@ -98,7 +102,7 @@ class Machine:
     def run(self, command, text=""):
         """As root, in bash -e."""
         env = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
-        env.update(PATH=f"{self.lan.dir}/bin:{self.lan.t.build}:{TOP}/deploy:/usr/sbin:/usr/bin:/sbin:/bin", LOGS=str(self.logs))
+        env.update(PATH=f"{self.dir}/bin:{self.lan.dir}/bin:{self.lan.t.build}:{TOP}/deploy:/usr/sbin:/usr/bin:/sbin:/bin", LOGS=str(self.logs))
         return subprocess.run(["nsenter", "-t", str(self.pid), "-n", "-m", "-p", "bash", "-ec", command],
                               input=text, capture_output=True, text=True, env=env, timeout=300)
 
@@ -224,7 +228,15 @@ class Lan:
     def three_nodes(self, machines=None, after_first=lambda m: None):
         """As in the installation guide, with a load balancer on each. The first has the address. Returns them once all is well."""
         first, *others = machines = machines or self.add(1, 2, 3)
-        first.create()
+        if self.t.args.mixed:
+            for m in machines:
+                m.install(self.t.maild(self.t.args.mixed if m is first else m.number))
+            first.create(f"--shared-address '{' '.join(self.shared)}' --balancer {NETWORK}")  # that release trusts no member by itself
+            first.install(self.t.maild(first.number))
+            first.must("systemctl restart maild")
+            wait_for(lambda: first.ask("status").get("leader"), PATIENCE_S, f"{first.name} does not return", 0.3)
+        else:
+            first.create()
         after_first(first)
         each(lambda m: m.join(first), others)
         self.settle(machines)

@@ -169,7 +169,7 @@ class Machine:
         self.stop()
         config_write(self.node.conf, config)
         with open(self.node.log, "ab") as log:
-            self.process = subprocess.Popen([*LAUNCHER, os.path.join(self.site.t.build, "maild"), "--config", self.node.conf],
+            self.process = subprocess.Popen([*LAUNCHER, self.site.t.maild(self.node.number), "--config", self.node.conf],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
                                             env=self.node.cluster.env)
         (self.dir / "pid").write_text(str(self.process.pid))
