@@ -1,10 +1,7 @@
 /* What a load balancer must know about the cluster. mailctl makes the configuration files of it (ctl/balancer.h). Main thread. */
 #include "node/admin/cluster/balancer.h"
 
-#include "base/json.h"
-#include "io/resolver.h"
 #include "node/core/settings/settings.h"
-#include "node/operations/balancers/decisions.h"
 #include "node/operations/balancers/view.h"
 #include "node/operations/balancers/report.h"
 #include "node/operations/readiness/listener_match.h"
@@ -106,9 +103,7 @@ static void balancer_status(struct admin_call *c)
     s.view = ways_view(c->host->services->ways);
     store_member_each(v, member_add, &s);
     json_t *data = json_pack("{s:o, s:o}", "services", services, "nodes", s.nodes);
-    int failing = 0; /* a load balancer has the state of its worst way in */
-    ELEMENTS_EACH(balancer, s.view)
-        failing += json_member_is(balancer, "state", WAY_FAILS);
+    const int failing = (int)elements_count(s.view, "state", WAY_FAILS); /* each has the state of its worst way in */
     if (strcmp(c->request.verb->name, "balancer status") == 0) /* merlion-balancer.service keeps asking for the rest */
         json_object_update_new(data, json_pack("{s:o*, s:i}", "balancers", json_deep_copy(s.view), "failing", failing));
     else

@@ -2,17 +2,16 @@
 #include "node/admin/cluster/lock.h"
 #include "node/admin/common/preview.h"
 #include "node/operations/balancers/ways.h"
-#include "node/operations/drill/plan.h"
+#include "node/operations/drill/record.h"
 
 enum { LISTED_DEFAULT = 20, SERVE_S = 10, AWAY_S = 25 };
 
 static void answer(struct admin_call *c, const json_t *run)
 {
     json_t *report = drill_report(run);
-    const json_t *text;
     if (!json_member_is(report, "error", ""))
         admin_note(report, json_sprintf("Stopped: %s", json_get_text(report, "error")));
-    for (size_t i = 0; (text = json_array_get(json_object_get(report, "not_rehearsed"), i)); i++)
+    ELEMENTS_EACH(text, json_object_get(report, "not_rehearsed"))
         admin_note(report, json_sprintf("Not rehearsed: %s.", json_string_value(text)));
     if (json_get_int(report, "unchecked"))
         admin_note(report, json_sprintf("Messages that were sent, but not read back: %lld.",
@@ -57,12 +56,12 @@ static void effect_add(struct admin_call *c, struct preview *p, const char *code
 
 ADMIN_COROUTINE(drill_foresee)
 {
-    const json_t *run = plan_make(c, false), *step;
+    const json_t *run = plan_make(c, false);
     struct preview p = {0};
     size_t moves = 0, stops = 0, seconds = 0;
     if (!run)
         return;
-    for (size_t i = 0; (step = json_array_get(json_object_get(run, "steps"), i)); i++) {
+    ELEMENTS_EACH(step, json_object_get(run, "steps")) {
         bool is_away = json_member_is(step, "kind", "away");
         stops += is_away ? json_array_size(json_object_get(step, "nodes")) : 0;
         moves += json_member_is(step, "balancer", "") ? 0 : 1U + is_away;
@@ -93,7 +92,7 @@ static void drill_status(struct admin_call *c)
     const bool is_named = admin_arg_given(&c->request, "number");
     if (!v)
         return;
-    json_t *run =
+    json_auto_t *run =
         is_named ? drill_record_find(v, (json_int_t)admin_arg_size(&c->request, "number")) : drill_record_read(v);
     if (run)
         answer(c, run);
@@ -101,7 +100,6 @@ static void drill_status(struct admin_call *c)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl cluster drill list", "no such failover drill");
     else
         admin_fail(c, ERR_NOTFOUND, "see: mailctl cluster drill --help", "no failover drill has been started");
-    json_decref(run);
 }
 
 static void drill_list(struct admin_call *c)

@@ -1,4 +1,4 @@
-/* Whether this node's attempts to reach things outside the cluster succeed, for node/operations/balancers/outside.h. One table for the
+/* Whether this node's attempts to reach things outside the cluster succeed, for node/operations/balancers/report.c. One table for the
  * process. Any thread. */
 #ifndef NODE_RUNTIME_REACH_H
 #define NODE_RUNTIME_REACH_H

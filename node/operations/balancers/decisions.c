@@ -1,5 +1,4 @@
-#include "node/operations/balancers/decisions.h"
-
+/* What follows from the view of the load balancers. Pure. */
 #include "node/operations/balancers/view.h"
 
 const json_t *balancer_find(const json_t *view, const char *name)
@@ -18,15 +17,29 @@ bool balancer_is_partner(const json_t *own, const json_t *other)
 
 static bool fails_everywhere(const json_t *balancer)
 {
-    WAYS_EACH(way, balancer)
-        if (!json_member_is(way, "state", WAY_FAILS))
-            return false;
-    return true;
+    const json_t *ways = json_object_get(balancer, "ways");
+    return elements_count(ways, "state", WAY_FAILS) == json_array_size(ways);
 }
 
-bool balancer_is_standby(const json_t *own, const json_t *other)
+static bool is_standby(const json_t *own, const json_t *other)
 {
     return balancer_is_partner(own, other) && json_member_is(other, "keepalived", "backup");
+}
+
+const json_t *balancer_other_holder(const json_t *view, const json_t *own)
+{
+    ELEMENTS_EACH(other, view)
+        if (balancer_is_partner(own, other) && json_get_bool(other, "holds"))
+            return other;
+    return NULL;
+}
+
+const json_t *balancer_standby(const json_t *view, const json_t *own, const json_t *except)
+{
+    ELEMENTS_EACH(other, view)
+        if (other != except && is_standby(own, other))
+            return other;
+    return NULL;
 }
 
 /* What a move of the address would change. A way that `to` lacks fails there. */
@@ -58,7 +71,7 @@ const json_t *balancer_better(const json_t *view, const json_t *own)
         return NULL;
     ELEMENTS_EACH(other, view) {
         const struct change c = change_find(own, other);
-        if (balancer_is_standby(own, other) && !json_get_bool(other, "holds") && c.gains && !c.loses)
+        if (is_standby(own, other) && !json_get_bool(other, "holds") && c.gains && !c.loses)
             return other;
     }
     return NULL;
@@ -67,8 +80,7 @@ const json_t *balancer_better(const json_t *view, const json_t *own)
 bool balancer_has_sound_standby(const json_t *view, const json_t *own)
 {
     ELEMENTS_EACH(other, view)
-        if (!json_get_bool(own, "holds") && balancer_is_standby(own, other) &&
-            json_member_is(other, "state", WAY_WORKS))
+        if (!json_get_bool(own, "holds") && is_standby(own, other) && json_member_is(other, "state", WAY_WORKS))
             return true;
     return false;
 }
@@ -96,14 +108,6 @@ bool balancer_is_last(const json_t *view, const json_t *reports, const json_t *o
     return !fails_everywhere(own) && (has_partner || !has_other_address);
 }
 
-bool balancer_address_is_held(const json_t *view, const json_t *own)
-{
-    ELEMENTS_EACH(b, view)
-        if ((b == own || balancer_is_partner(own, b)) && json_get_bool(b, "holds"))
-            return true;
-    return false;
-}
-
 bool balancer_has_ready_node(const json_t *own)
 {
     return json_array_size(json_object_get(own, "uses")) + json_array_size(json_object_get(own, "unused")) > 0;
@@ -112,14 +116,13 @@ bool balancer_has_ready_node(const json_t *own)
 const char *balancer_address_fault(const json_t *view, const json_t *reports, const json_t *own, bool is_complete)
 {
     const json_t *report = balancer_find(reports, json_get_text(own, "name"));
-    unsigned partners = 0, silent = 0, holders = 0, failing = 0;
+    unsigned partners = 0, silent = 0, failing = 0;
     ELEMENTS_EACH(other, view) {
         if (!balancer_is_partner(own, other))
             continue;
         const bool is_silent = json_is_null(json_object_get(other, "holds")); /* it may have the address meanwhile */
         partners++;
         silent += is_silent;
-        holders += json_get_bool(other, "holds");
         failing += !is_silent && fails_everywhere(other) && is_staying(reports, other);
     }
     if (!is_staying(reports, own) || !balancer_has_ready_node(own))
@@ -128,10 +131,10 @@ const char *balancer_address_fault(const json_t *view, const json_t *reports, co
         return "its load balancer is not running, so it cannot take the shared address. See: systemctl status "
                "merlion-balancer";
     if (!json_get_bool(own, "holds"))
-        return is_complete && !silent && !holders
+        return is_complete && !silent && !balancer_other_holder(view, own)
                    ? "no node has the shared address, so clients cannot connect. See: journalctl -u keepalived"
                    : "";
-    if (holders)
+    if (balancer_other_holder(view, own))
         return "it has the shared address, and so does another node. Let VRRP (IP protocol 112) pass between them";
     if (is_complete && failing && failing == partners - silent && !fails_everywhere(own))
         return "no other load balancer could serve clients if this one failed";
@@ -143,9 +146,7 @@ bool balancers_use_only(const json_t *view, const char *node)
     unsigned separate = 0, confined = 0;
     ELEMENTS_EACH(b, view) {
         const bool counts = json_member_is(b, "kind", "separate") && !fails_everywhere(b);
-        bool is_confined = false;
-        WAYS_EACH(way, b)
-            is_confined |= node[0] && json_member_is(way, "only_node", node);
+        const bool is_confined = node[0] && elements_count(json_object_get(b, "ways"), "only_node", node);
         if (is_confined && json_get_bool(b, "holds"))
             return true;
         separate += counts;

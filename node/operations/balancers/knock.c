@@ -1,14 +1,16 @@
-#include "node/operations/balancers/knock.h"
-
+/* Tests whether TCP ports answer. Like HAProxy's own checks, it resets each connection in place of the handshake's last segment, so the
+ * listening program neither sees nor logs it. Main thread. */
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/task.h"
-#include "io/resolver.h"
+#include "node/operations/balancers/report.h"
+#include "node/operations/balancers/view.h"
 
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum {
     TIMEOUT_MS = 1500, /* allows for one lost SYN */
@@ -159,7 +161,7 @@ json_t *knocks_results(const struct knocks *k)
         const struct target *t = container_of(it, struct target, link);
         if (!t->has_answered && t->misses < MISSES_MIN)
             continue;
-        const bool had_answered = json_object_get(json_object_get(k->answered, t->address), t->port) != NULL;
+        const bool had_answered = json_at(k->answered, t->address, t->port) != NULL;
         json_t *ports = member_make(member_make(results, t->owner), t->address);
         json_object_set_new(ports, "at", json_integer(t->clock_ms));
         json_object_set_new(ports, t->port,
@@ -177,12 +179,12 @@ json_t *knocks_answered(const struct knocks *k)
 
 /* ---- the plan ---- */
 
-void knocks_plan_add(struct knocks *k, const char *owner, const char *address, uint16_t port, bool is_slow)
+void knocks_plan_add(struct knocks *k, const char *owner, const char *address, const char *port, bool is_slow)
 {
     union resolver_address to;
     LIST_EACH(it, next, &k->targets) {
         struct target *t = container_of(it, struct target, link);
-        if (ntohs(t->to.four.sin_port) == port && strcmp(t->address, address) == 0 && strcmp(t->owner, owner) == 0) {
+        if (strcmp(t->port, port) == 0 && strcmp(t->address, address) == 0 && strcmp(t->owner, owner) == 0) {
             t->is_planned = true;
             return;
         }
@@ -190,11 +192,11 @@ void knocks_plan_add(struct knocks *k, const char *owner, const char *address, u
     if (!resolver_address_parse(address, &to))
         return;
     struct target *t = mem_alloc(sizeof *t);
-    *t = (struct target){
-        .all = k, .to = resolver_address_with_port(to, port), .is_planned = true, .is_slow = is_slow, .is_due = true};
+    to = resolver_address_with_port(to, (uint16_t)strtoul(port, NULL, 10));
+    *t = (struct target){.all = k, .to = to, .is_planned = true, .is_slow = is_slow, .is_due = true};
     (void)snprintf(t->owner, sizeof t->owner, "%s", owner);
     (void)snprintf(t->address, sizeof t->address, "%s", address);
-    (void)snprintf(t->port, sizeof t->port, "%u", port);
+    (void)snprintf(t->port, sizeof t->port, "%s", port);
     list_append(&k->targets, &t->link);
 }
 

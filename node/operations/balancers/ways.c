@@ -1,25 +1,21 @@
 #include "node/operations/balancers/ways.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/inside.h"
 #include "base/log.h"
-#include "base/split.h"
 #include "io/loop.h"
-#include "io/resolver.h"
 #include "node/core/runtime/metrics.h"
 #include "node/core/runtime/proxy_trust.h"
 #include "node/frontend/listener/proxy_watch.h"
-#include "node/operations/balancers/decisions.h"
-#include "node/operations/balancers/knock.h"
-#include "node/operations/balancers/local_balancer.h"
-#include "node/operations/balancers/outside.h"
 #include "node/operations/balancers/report.h"
-#include "node/operations/balancers/sources.h"
 #include "node/operations/balancers/view.h"
 #include "node/transport/domain/topology.h"
+#include "store/safe_defaults.h"
 
+#include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum {
     LISTED_MAX = 32,
@@ -31,6 +27,8 @@ enum {
     BACKOFF_MS = 600 * 1000, /* after it has given the address up in vain */
     IGNORED_MS = 8000,       /* keepalived follows a request to stand aside within 3 s */
     PROBLEM_MS = 20000,      /* longer than a load balancer needs to start, or to learn of a new member */
+    GIVE_MS = 3000,
+    LEAVE_MS = 15000,
     CRASH_ORDER_MS = 2000,
 };
 
@@ -38,24 +36,21 @@ enum {
 struct ways {
     struct services *services;
     const struct config *config;
-    struct proxy_watch *watch;
-    struct knocks *knocks;
-    struct way_reports reports;
     struct local_balancer local;
-    struct ways_node node;
-    json_t *all, *view;                        /* the reports, and what follows from them */
-    json_t *sources;                           /* sources.h */
-    json_t *failed;                            /* {SHARED: {PORT: true}}, see report.h */
-    struct conditions found;                   /* with steady times; they are reported once they have lasted */
-    char cut_off[sizeof(struct reach){}.name]; /* outside_judge */
+    struct way_reports reports;
+    json_t *view;
+    json_t
+        *sources; /* {MEMBER_ID: {group, sources: {ADDRESS: true}}}, from which the members' load balancers connect */
+    char sources_path[PATH_MAX];
+    struct conditions found; /* with steady times; they are reported once they have lasted */
     int64_t ticked_ms, awake_ms, update_ms;
 
-    bool stands_aside, held_then;
+    bool held_then; /* when it began to stand aside */
     /* Since when this has been true, or 0. */
     int64_t worse_ms, vacant_ms, only_shared_ms, ignored_ms;
     int64_t backoff_until_ms;
 
-    char receiver[RESOLVER_HOST_SIZE]; /* ways_address_give */
+    char receiver[RESOLVER_HOST_SIZE]; /* ways_order.give_to */
     bool has_given_up;
     int64_t give_until_ms, leave_until_ms, crash_until_ms;
 };
@@ -68,44 +63,66 @@ static bool has_lasted(int64_t *since_ms, bool condition, int64_t ms)
     return condition && now - *since_ms >= ms;
 }
 
-/* ---- this node's report ---- */
+/* ---- whom the listeners trust (node/core/runtime/proxy_trust.h) ---- */
 
-static json_t *balancer_describe(struct ways *w, json_t *ports)
+static void sources_publish(json_t *known, bool has_shared_address, bool trusts_subnets)
 {
-    const uint64_t instance = w->local.instance;
-    local_balancer_poll(&w->local,
-                        w->stands_aside || !balancer_has_ready_node(balancer_find(w->view, w->config->name)));
-    if (w->local.instance != instance)
-        json_object_clear(w->failed);
-    json_t *balancer = local_balancer_describe(&w->local, w->config, w->stands_aside);
-    /* It connects from the listeners' address, and from any other one of this machine from which health checks arrive. */
-    json_t *sources = json_pack("{s:b}", json_get_text(json_object_get(ports, json_first_key(ports)), "address"), true);
-    ELEMENTS_EACH(report, w->all)
-        KEYS_EACH(address, json_object_get(report, "checkers"))
-            if (!json_object_get(sources, address) && inside_machine(address))
-                json_object_set_new(sources, address, json_true());
-    json_object_set_new(balancer, "sources", sources);
-    KEYS_EACH(shared, w->failed)
-        json_object_set_new(json_at(balancer, "addresses", shared), "failed",
-                            json_copy(json_object_get(w->failed, shared)));
-    return balancer;
+    struct member_balancers m = {.trusts_subnets = trusts_subnets};
+    KEYS_EACH(id, known) {
+        struct slice group = json_get_slice(json_object_get(known, id), "group");
+        if (has_shared_address && m.shared_n < PROXY_SOURCES_MAX)
+            m.shared_n += network_parse(slice_word(&group), &m.shared[m.shared_n]) == 0;
+        KEYS_EACH(source, json_at(known, id, "sources"))
+            if (m.source_n < PROXY_SOURCES_MAX)
+                m.source_n += network_parse(slice_str(source), &m.sources[m.source_n]) == 0;
+    }
+    proxy_trust_set(&m);
 }
 
-static json_t *report_make(struct ways *w)
+/* A node that has just started does not know all of its sources yet. */
+static void sources_read(json_t *known, const json_t *report)
 {
-    struct reaches outside;
-    outside_test(w->config, replication_clock_ms(w->services->replication), &outside);
-    (void)snprintf(w->cut_off, sizeof w->cut_off, "%s", outside_judge(&outside, w->all, w->cut_off));
-    json_t *report = way_report_new(w->config, &w->node, w->watch);
-    const int64_t settle_ms = w->config->shared_address ? SETTLE_MS : SETTLE_SLOW_MS;
-    json_object_set_new(report, "settled", json_boolean(clock_steady_ms() - w->awake_ms >= settle_ms));
-    json_object_set_new(report, "outside", outside_describe(&outside));
-    json_object_set_new(report, "cut_off", json_string(w->cut_off));
-    json_object_set_new(report, "knocks", knocks_results(w->knocks));
-    if (w->config->shared_address && json_object_size(json_object_get(report, "ports")) > 0)
-        json_object_set_new(report, "balancer", balancer_describe(w, json_object_get(report, "ports")));
-    return report;
+    char id[24];
+    (void)snprintf(id, sizeof id, "%" PRIu64, json_get_u64(report, "id"));
+    json_t *sources = json_copy(json_at(report, "balancer", "sources"));
+    if (!sources) {
+        json_object_del(known, id);
+        return;
+    }
+    if (!json_get_bool(report, "settled"))
+        json_object_update(sources, json_at(known, id, "sources"));
+    json_object_set_new(known, id,
+                        json_pack("{s:O*, s:o}", "group", json_at(report, "balancer", "group"), "sources", sources));
 }
+
+/* DATA/balancers keeps the sources over a restart, because a load balancer keeps running while its maild is down and reports nothing.
+ * A failure to write it, as on a full disk, costs nothing while the members report. */
+static void sources_update(struct ways *w, struct store_view *v)
+{
+    json_t *next = json_object();
+    struct buf text = {};
+    size_t behind_others = 0; /* members that expect a load balancer, but run none */
+    KEYS_EACH(key, w->sources) {
+        struct store_member member;
+        uint64_t id;
+        if (slice_u64(slice_str(key), UINT64_MAX, &id) == 0 && store_member_get(v, id, &member) == 0)
+            json_object_set(next, key, json_object_get(w->sources, key));
+    }
+    ELEMENTS_EACH(report, w->reports.all) {
+        sources_read(next, report);
+        behind_others += json_get_bool(report, "proxied") && !json_object_get(report, "balancer");
+    }
+    if (!json_equal(next, w->sources) && json_append(&text, next, JSON_COMPACT))
+        (void)file_replace(w->sources_path, buf_slice(&text), FILE_UNSYNCED);
+    buf_close(&text);
+    json_decref(w->sources);
+    w->sources = next;
+    /* One member's shared address must not cut a cluster off from separate load balancers that --balancer named by their subnet. */
+    const bool has_shared_address = json_object_size(next) >= behind_others;
+    sources_publish(next, has_shared_address, store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS);
+}
+
+/* ---- knocks ---- */
 
 /* Traffic to this machine's own addresses meets neither its firewall nor the network, so it proves nothing. */
 static void entry_plan(struct ways *w, const json_t *entry)
@@ -118,11 +135,10 @@ static void entry_plan(struct ways *w, const json_t *entry)
         const bool is_here = (holds || is_separate) && (domain_address_is_loopback(shared) || inside_machine(shared));
         KEYS_EACH(port, json_object_get(entry, "ports")) {
             const char *own = inventory_own_address(entry, shared, port);
-            const uint16_t number = (uint16_t)strtoul(port, NULL, 10);
             if (holds && !is_here)
-                knocks_plan_add(w->knocks, name, shared, number, false);
+                knocks_plan_add(w->reports.knocks, name, shared, port, false);
             if (own && !(is_separate && is_here))
-                knocks_plan_add(w->knocks, name, own, number, is_separate);
+                knocks_plan_add(w->reports.knocks, name, own, port, is_separate);
         }
     }
 }
@@ -135,10 +151,7 @@ static bool is_giving(const struct ways *w, const json_t *own)
     const json_t *receiver = balancer_find(w->view, w->receiver);
     if (w->has_given_up || !balancer_is_partner(own, receiver) || json_get_bool(receiver, "holds"))
         return false;
-    ELEMENTS_EACH(b, w->view)
-        if (json_get_bool(own, "holds") && b != receiver && balancer_is_standby(own, b))
-            return false;
-    return true;
+    return !json_get_bool(own, "holds") || !balancer_standby(w->view, own, receiver);
 }
 
 enum choice { CHOOSE_ALL, CHOOSE_ONLY_SHARED, CHOOSE_UNPROVEN, CHOOSE_STILL_FAILED };
@@ -152,13 +165,12 @@ static void failures_set(struct ways *w, const json_t *own, enum choice choice)
         (void)snprintf(port, sizeof port, "%d", (int)json_get_int(way, "port"));
         const bool is_unproven = !json_member_is(way, "state", WAY_WORKS);
         const bool is_chosen[] = {true, json_get_bool(way, "only_shared"), is_unproven,
-                                  is_unproven && json_at(w->failed, shared, port)};
-        json_t *one = is_chosen[choice] ? json_pack("{s:{s:b}}", shared, port, true) : NULL;
+                                  is_unproven && json_at(w->local.failed, shared, port)};
+        json_auto_t *one = is_chosen[choice] ? json_pack("{s:{s:b}}", shared, port, true) : NULL;
         json_object_update_recursive(chosen, one);
-        json_decref(one);
     }
-    json_decref(w->failed);
-    w->failed = chosen;
+    json_decref(w->local.failed);
+    w->local.failed = chosen;
 }
 
 /* A standby's tests cannot show these failures, so without a record it would count as good again, and the address would circle. */
@@ -169,7 +181,7 @@ static void failures_remember(struct ways *w, const json_t *own)
         only_shared |= json_get_bool(way, "only_shared");
     const bool has_failed = has_lasted(&w->only_shared_ms, only_shared, KNOCK_ROUND_MS);
     const bool holds = json_get_bool(own, "holds") && clock_steady_ms() >= w->leave_until_ms;
-    if (has_lasted(&w->ignored_ms, w->stands_aside && json_member_is(own, "keepalived", "backup"), IGNORED_MS))
+    if (has_lasted(&w->ignored_ms, w->local.stands_aside && json_member_is(own, "keepalived", "backup"), IGNORED_MS))
         failures_set(w, own, CHOOSE_ALL);
     else if (holds)
         failures_set(w, own, has_failed ? CHOOSE_ONLY_SHARED : CHOOSE_STILL_FAILED);
@@ -179,14 +191,16 @@ static void failures_remember(struct ways *w, const json_t *own)
 static const char *aside_reason(struct ways *w, const json_t *own, bool is_removed)
 {
     const int64_t now = clock_steady_ms();
-    const bool is_leaving = !w->node.is_listening && balancer_has_sound_standby(w->view, own);
+    const bool is_leaving = !w->reports.node.is_listening && balancer_has_sound_standby(w->view, own);
     const bool is_worse = has_lasted(&w->worse_ms, is_leaving || balancer_better(w->view, own), CONFIRM_MS);
-    const bool is_vacant = has_lasted(&w->vacant_ms, !balancer_address_is_held(w->view, own), VACANT_MS);
+    const bool is_held = json_get_bool(own, "holds") || balancer_other_holder(w->view, own);
+    const bool is_vacant = has_lasted(&w->vacant_ms, !is_held, VACANT_MS);
     if (is_removed)
         return "this node is no member of the cluster";
     if (is_vacant) {
-        w->has_given_up |= w->stands_aside && now < w->give_until_ms;
-        w->backoff_until_ms = w->stands_aside && w->held_then && is_worse ? now + BACKOFF_MS : w->backoff_until_ms;
+        w->has_given_up |= w->local.stands_aside && now < w->give_until_ms;
+        w->backoff_until_ms =
+            w->local.stands_aside && w->held_then && is_worse ? now + BACKOFF_MS : w->backoff_until_ms;
         return NULL;
     }
     if (now < w->leave_until_ms || (now < w->give_until_ms && is_giving(w, own)))
@@ -198,13 +212,13 @@ static const char *aside_reason(struct ways *w, const json_t *own, bool is_remov
 static void aside_decide(struct ways *w, const json_t *own, bool is_removed)
 {
     const char *why = aside_reason(w, own, is_removed);
-    if (why && !w->stands_aside)
+    if (why && !w->local.stands_aside)
         log_event(LOG_WARN, "leaving the shared address to another node", LOG_S("why", why));
-    else if (!why && w->stands_aside)
+    else if (!why && w->local.stands_aside)
         log_event(LOG_INFO, "standing by for the shared address again");
-    if (!w->stands_aside)
+    if (!w->local.stands_aside)
         w->held_then = json_get_bool(own, "holds");
-    w->stands_aside = why != NULL;
+    w->local.stands_aside = why != NULL;
 }
 
 /* ---- for the operator ---- */
@@ -213,10 +227,10 @@ static void aside_decide(struct ways *w, const json_t *own, bool is_removed)
 static void stop_risks_publish(const struct ways *w)
 {
     for (size_t i = 0; i < REPLICATION_MEMBERS_MAX; i++) {
-        const char *name = w->reports.is_complete ? json_get_text(json_array_get(w->all, i), "name") : "";
+        const char *name = w->reports.is_complete ? json_get_text(json_array_get(w->reports.all, i), "name") : "";
         const json_t *balancer = balancer_find(w->view, name);
         const uint64_t id = ways_member(w, name);
-        w->services->last_balancers[i] = balancer && balancer_is_last(w->view, w->all, balancer) ? id : 0;
+        w->services->last_balancers[i] = balancer && balancer_is_last(w->view, w->reports.all, balancer) ? id : 0;
         w->services->only_backends[i] = balancers_use_only(w->view, name) ? id : 0;
     }
 }
@@ -228,9 +242,9 @@ static void conditions_report(struct ways *w, bool is_leader, struct conditions 
     struct conditions found = {};
     ELEMENTS_EACH(b, w->view)
         if (b == own || json_member_is(b, "kind", "separate"))
-            balancer_conditions(w->view, w->all, b, &found);
+            balancer_conditions(w->view, w->reports.all, b, &found);
     condition_add_for(&found, CONDITION_SHARED_ADDRESS, w->config->name, "%s",
-                      balancer_address_fault(w->view, w->all, own, w->reports.is_complete));
+                      balancer_address_fault(w->view, w->reports.all, own, w->reports.is_complete));
     conditions_date(&found, &w->found, clock_steady_ms());
     conditions_close(&w->found);
     w->found = found;
@@ -240,39 +254,33 @@ static void conditions_report(struct ways *w, bool is_leader, struct conditions 
         if ((is_own || is_leader) && clock_steady_ms() - c->since_ms >= wait_ms)
             condition_add_for(out, c->code, is_own ? "" : c->subject, "%s", c->detail);
     }
-    if (w->cut_off[0])
-        condition_add(out, CONDITION_OUTSIDE_UNREACHABLE, "it lacks %s, which another node has", w->cut_off);
+    if (w->reports.cut_off[0])
+        condition_add(out, CONDITION_OUTSIDE_UNREACHABLE, "it lacks %s, which another node has", w->reports.cut_off);
 }
 
 static void failing_write(void *arg, const char *name, struct buf *out)
 {
     const struct ways *w = arg;
-    ELEMENTS_EACH(b, w->view) {
-        unsigned n = 0;
-        WAYS_EACH(way, b)
-            n += json_member_is(way, "state", WAY_FAILS);
-        metrics_sample_write(out, name, "balancer", json_get_text(b, "name"), n);
-    }
+    ELEMENTS_EACH(b, w->view)
+        metrics_sample_write(out, name, "balancer", json_get_text(b, "name"),
+                             (double)elements_count(json_object_get(b, "ways"), "state", WAY_FAILS));
 }
 
 /* ---- the tick ---- */
 
 static void view_update(struct ways *w, struct slice listed)
 {
-    json_t *knocked = json_object(); /* has the separate load balancers that any node still remembers */
-    ELEMENTS_EACH(report, w->all)
+    json_auto_t *knocked = json_object(); /* has the separate load balancers that any node still remembers */
+    ELEMENTS_EACH(report, w->reports.all)
         if (!json_get_bool(report, "silent"))
             json_object_update(knocked, json_object_get(report, "knocks"));
-    json_t *shown = inventory_make(w->all, listed, knocked);
-    json_t *tested = inventory_make(w->all, listed, knocks_answered(w->knocks));
+    json_auto_t *shown = inventory_make(w->reports.all, listed, knocked);
+    json_auto_t *tested = inventory_make(w->reports.all, listed, knocks_answered(w->reports.knocks));
     json_decref(w->view);
-    w->view = view_make(w->all, shown, replication_clock_ms(w->services->replication));
+    w->view = view_make(w->reports.all, shown, replication_clock_ms(w->services->replication));
     ELEMENTS_EACH(entry, tested)
         entry_plan(w, entry);
-    knocks_plan_end(w->knocks);
-    json_decref(knocked);
-    json_decref(shown);
-    json_decref(tested);
+    knocks_plan_end(w->reports.knocks);
 }
 
 static void update(struct ways *w, const struct replication_now *now)
@@ -281,13 +289,13 @@ static void update(struct ways *w, const struct replication_now *now)
     struct store_member record;
     if (store_view_open(w->services->store, &v))
         return;
-    json_t *report = report_make(w);
-    json_decref(w->all);
-    w->all = way_reports_exchange(&w->reports, now->id, report, v);
-    balancer_sources_update(&w->sources, w->config, w->all, v);
+    const bool is_settled = clock_steady_ms() - w->awake_ms >= (w->config->shared_address ? SETTLE_MS : SETTLE_SLOW_MS);
+    way_reports_exchange(&w->reports, now->id, w->view, is_settled, v);
+    sources_update(w, v);
     view_update(w, setting_value(v, SETTING_BALANCER_ADDRESSES));
-    const bool is_removed = now->refused == ERR_DENIED || (now->applied > 0 && !now->syncing && w->node.is_listening &&
-                                                           store_member_get(v, now->id, &record) == ERR_NOTFOUND);
+    const bool is_removed =
+        now->refused == ERR_DENIED || (now->applied > 0 && !now->syncing && w->reports.node.is_listening &&
+                                       store_member_get(v, now->id, &record) == ERR_NOTFOUND);
     store_view_close(&v);
     const json_t *own = balancer_find(w->view, w->config->name);
     if (own) {
@@ -304,11 +312,11 @@ void ways_tick(struct ways *w, const struct replication_now *now, const struct w
     if (!w->ticked_ms || ms - w->ticked_ms > SETTLE_MS) /* it has missed health checks, as in a pause */
         w->awake_ms = ms;
     w->ticked_ms = ms;
-    const bool has_news = knocks_tick(w->knocks, replication_clock_ms(w->services->replication));
-    const bool is_urgent = w->worse_ms && !w->stands_aside;
+    const bool has_news = knocks_tick(w->reports.knocks, replication_clock_ms(w->services->replication));
+    const bool is_urgent = w->worse_ms && !w->local.stands_aside;
     if (has_news || ms >= w->update_ms || ms < w->give_until_ms || is_urgent ||
-        memcmp(node, &w->node, sizeof *node) != 0) {
-        w->node = *node;
+        memcmp(node, &w->reports.node, sizeof *node) != 0) {
+        w->reports.node = *node;
         w->update_ms = ms + UPDATE_MS;
         update(w, now);
     }
@@ -328,13 +336,13 @@ const json_t *ways_view(const struct ways *w)
 
 uint64_t ways_member(const struct ways *w, const char *name)
 {
-    return json_get_u64(balancer_find(w->all, name), "id");
+    return json_get_u64(balancer_find(w->reports.all, name), "id");
 }
 
 void ways_each_losing_trust(const struct ways *w, void (*visit)(void *arg, const char *address), void *arg)
 {
     struct balancer_list checkers;
-    proxy_watch_balancers(w->watch, &checkers);
+    proxy_watch_balancers(w->reports.watch, &checkers);
     for (unsigned i = 0; i < checkers.n; i++) {
         bool loses = false;
         for (unsigned k = 0; k < w->config->listener_n && !loses; k++) {
@@ -348,12 +356,12 @@ void ways_each_losing_trust(const struct ways *w, void (*visit)(void *arg, const
 
 bool ways_stands_aside(const struct ways *w)
 {
-    return w->stands_aside;
+    return w->local.stands_aside;
 }
 
 bool ways_has_witness(const struct ways *w)
 {
-    ELEMENTS_EACH(report, w->all)
+    ELEMENTS_EACH(report, w->reports.all)
         if (json_get_bool(report, "probes") && !json_get_bool(report, "silent") &&
             !json_get_text(report, "cut_off")[0] && !json_member_is(report, "name", w->config->name))
             return true;
@@ -366,32 +374,25 @@ bool ways_are_cut_off(const struct ways *w)
     ELEMENTS_EACH(b, w->view)
         if (json_get_bool(b, "cut_off") && json_get_bool(b, "holds") && (!own || balancer_is_partner(own, b)))
             return true;
-    return w->cut_off[0];
+    return w->reports.cut_off[0];
 }
 
-void ways_address_give(struct ways *w, const char *name, int64_t lease_ms)
+bool ways_obey(struct ways *w, const struct ways_order *o)
 {
-    if (!name || strcmp(name, w->receiver) != 0)
-        w->has_given_up = false;
-    (void)snprintf(w->receiver, sizeof w->receiver, "%s", name ? name : "");
-    w->give_until_ms = name ? clock_steady_ms() + lease_ms : 0;
-}
-
-void ways_address_leave(struct ways *w, int64_t lease_ms, bool has_failed)
-{
+    const int64_t now = clock_steady_ms();
     const json_t *own = balancer_find(w->view, w->config->name);
-    if (has_failed && json_get_bool(own, "holds"))
-        failures_set(w, own, CHOOSE_UNPROVEN);
-    else if (has_failed && (w->vacant_ms || w->has_given_up))
-        failures_set(w, own, CHOOSE_ALL);
-    w->leave_until_ms = clock_steady_ms() + lease_ms;
-    w->update_ms = 0;
-}
-
-bool ways_balancer_crash(struct ways *w)
-{
-    w->crash_until_ms = clock_steady_ms() + CRASH_ORDER_MS;
-    return w->local.text[0] && local_balancer_crash_order(w->config, true);
+    w->has_given_up &= o->give_to && strcmp(o->give_to, w->receiver) == 0;
+    (void)snprintf(w->receiver, sizeof w->receiver, "%s", o->give_to ? o->give_to : "");
+    w->give_until_ms = o->give_to ? now + GIVE_MS : 0;
+    if (o->leaves && o->has_failed && (json_get_bool(own, "holds") || w->vacant_ms))
+        failures_set(w, own, json_get_bool(own, "holds") ? CHOOSE_UNPROVEN : CHOOSE_ALL);
+    if (o->leaves || strcmp(w->receiver, w->config->name) == 0) { /* a receiver may still be leaving after a drill */
+        w->leave_until_ms = o->leaves ? now + LEAVE_MS : 0;
+        w->update_ms = 0;
+    }
+    if (o->crashes)
+        w->crash_until_ms = now + CRASH_ORDER_MS;
+    return !o->crashes || (w->local.text[0] && local_balancer_crash_order(w->config, true));
 }
 
 int balancer_addresses_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
@@ -400,10 +401,7 @@ int balancer_addresses_check(struct store_view *, const char *name, struct slice
     for (struct slice word; (word = slice_word(&value)).n > 0;)
         while (word.n > 0) {
             char text[RESOLVER_HOST_SIZE];
-            union resolver_address address;
-            const struct slice one = split_next(&word, ',');
-            (void)snprintf(text, sizeof text, "%.*s", (int)one.n, (const char *)one.p);
-            if (!resolver_address_parse(text, &address) || ++count > LISTED_MAX)
+            if (!inventory_address_next(&word, text) || ++count > LISTED_MAX)
                 return err_set(
                     e, ERR_INVALID,
                     "%s: %.60s: expected up to %d IP addresses without ports. Spaces separate the load balancers, and "
@@ -421,12 +419,12 @@ struct ways *ways_new(struct services *s, const struct config *c, struct loop *l
     struct ways *w = mem_alloc(sizeof *w);
     *w = (struct ways){.services = s,
                        .config = c,
-                       .watch = watch,
-                       .knocks = knocks_new(&loop->uv),
-                       .reports = {.services = s},
-                       .view = json_array(),
-                       .sources = balancer_sources_load(c),
-                       .failed = json_object()};
+                       .local.failed = json_object(),
+                       .reports = {s, c, watch, &w->local, knocks_new(&loop->uv), .all = json_array()},
+                       .view = json_array()};
+    (void)snprintf(w->sources_path, sizeof w->sources_path, "%s/balancers", c->data);
+    w->sources = json_load_file(w->sources_path, 0, NULL);
+    w->sources = w->sources ? w->sources : json_object();
     metrics_gauge_family(m, "merlion_ways_in_failing",
                          "Addresses and ports on which the load balancer fails, also as a standby", failing_write, w);
     if (c->shared_address)
@@ -436,7 +434,7 @@ struct ways *ways_new(struct services *s, const struct config *c, struct loop *l
 
 void ways_stop(struct ways *w)
 {
-    knocks_free(&w->knocks);
+    knocks_free(&w->reports.knocks);
 }
 
 void ways_free(struct ways **wp)
@@ -444,11 +442,10 @@ void ways_free(struct ways **wp)
     struct ways *w = *wp;
     if (!w)
         return;
-    knocks_free(&w->knocks);
+    ways_stop(w);
     way_reports_close(&w->reports);
-    json_decref(w->all);
     json_decref(w->view);
-    json_decref(w->failed);
+    json_decref(w->local.failed);
     conditions_close(&w->found);
     json_decref(w->sources);
     mem_free(w);

@@ -1,10 +1,10 @@
 /* The ways in to the cluster: each load balancer, address and port, as other machines see it (docs/guide/load-balancers.md). The
- * state is in memory only, except for that of sources.h. Main thread, unless noted.
+ * state is in memory only, except for DATA/balancers, which has the addresses of the members' load balancers. Main thread, unless noted.
  *
  *   knock ─────────┐                                     ┌──► mailctl balancer status, conditions
  *   health checks ─┼──► report ──► all members ──► view ─┼──► node ok-to-stop
  *   outside ───────┤                                     │
- *   local_balancer ┘                                     └──► aside ──► HAProxy's /alive ──► keepalived */
+ *   keepalived ────┘                                     └──► aside ──► HAProxy's /alive ──► keepalived */
 #ifndef NODE_BALANCERS_WAYS_H
 #define NODE_BALANCERS_WAYS_H
 
@@ -48,17 +48,17 @@ bool ways_has_witness(const struct ways *w);
 /* This node, or the one with its shared address, cannot reach the outside, so a successful probe proves nothing. */
 bool ways_are_cut_off(const struct ways *w);
 
-/* ---- for the failover drill; each effect ends by itself ---- */
-
-/* Call it on every node. Until the lease ends, the load balancers that share an address with that of the node `name` leave it to
- * that one, even if it is worse. They give up if none has had the address for 3 s. A call renews the lease, and NULL ends it. */
-void ways_address_give(struct ways *w, const char *name, int64_t lease_ms);
-/* This node's load balancer gives the address to any other one, which takes about 3 s. has_failed: the ways that have not
- * worked with the address count as failed from now on. */
-void ways_address_leave(struct ways *w, int64_t lease_ms, bool has_failed);
-/* Has this machine lose the shared address within 0.3 s, without telling the others, as in a power cut. Its keepalived returns after
- * 10 s. False: the node runs no load balancer, or merlion-balancer.service does not listen. */
-bool ways_balancer_crash(struct ways *w);
+/* What the failover drill wants of this node's load balancer. Each effect ends by itself. */
+struct ways_order {
+    /* For every node. For 3 s, the load balancers that share an address with that of the named node leave it to that one, even if it
+     * is worse. They give up if none has had the address for 3 s. The next order renews or ends this. */
+    const char *give_to;
+    bool leaves;     /* it gives the address to any other one, which takes about 3 s */
+    bool has_failed; /* with that, the ways that have not worked with the address count as failed from now on */
+    bool crashes;    /* the machine loses the address within 0.3 s, as in a power cut; keepalived returns after 10 s */
+};
+/* False: it cannot crash, as the node runs no load balancer, or merlion-balancer.service does not listen. */
+bool ways_obey(struct ways *w, const struct ways_order *o);
 
 setting_validator balancer_addresses_check;
 

@@ -1,7 +1,6 @@
-#include "node/operations/drill/client.h"
+#include "node/operations/drill/drill.h"
 
 #include "base/clock.h"
-#include "base/json.h"
 #include "base/probe_account.h"
 #include "base/text.h"
 #include "node/operations/monitor/probe_check.h"
@@ -42,8 +41,7 @@ struct drill_client {
 static void hosts_replace(struct probe_plan *plan, const json_t *balancer)
 {
     char hosts[PROBE_HOSTS_SIZE] = "";
-    const json_t *way;
-    for (size_t i = 0; (way = json_array_get(json_object_get(balancer, "ways"), i)); i++) {
+    WAYS_EACH(way, balancer) {
         const char *address = json_get_text(way, "address");
         const size_t at = strlen(hosts);
         if (!words_have(hosts, slice_str(address)) && at + 1 + strlen(address) < sizeof hosts)
@@ -53,18 +51,17 @@ static void hosts_replace(struct probe_plan *plan, const json_t *balancer)
         memcpy(plan->targets[p].hosts, hosts, sizeof hosts);
 }
 
-struct drill_client *drill_client_new(struct background_job *job, const struct config *config, SSL_CTX *trust,
-                                      const json_t *balancer, bool accepts_self_signed, struct err_detail *e)
+struct drill_client *drill_client_new(const struct drill *d, const json_t *balancer, struct err_detail *e)
 {
-    struct services *s = job->services;
+    struct services *s = d->services;
     struct probe_client model = {.timeout_ms = TIMEOUT_MS,
-                                 .trust = trust,
-                                 .accepts_self_signed = accepts_self_signed,
+                                 .trust = d->trust,
+                                 .accepts_self_signed = d->is_self_signed,
                                  .names_inbound = true,
                                  .plan.obstacle = "cannot read the store"};
     struct store_view *v;
     if (store_view_open(s->store, &v) == 0) {
-        probe_plan_read(s, config, v, &model.plan);
+        probe_plan_read(s, d->config, v, &model.plan);
         probe_plan_clusters_read(s, v, &model.plan);
         model.history = probe_history_read(v, &model.plan);
         store_view_close(&v);
@@ -75,7 +72,7 @@ struct drill_client *drill_client_new(struct background_job *job, const struct c
     }
     hosts_replace(&model.plan, balancer);
     struct drill_client *c = mem_zalloc(sizeof *c);
-    c->job = job;
+    c->job = d->follower.job;
     c->model = model;
     c->model.password = probe_token_make(s, PROBE_TOKEN_PASSWORD);
     c->model.mark = probe_token_make(s, PROBE_TOKEN_MARK);
@@ -173,10 +170,8 @@ static json_int_t messages_count(const struct drill_client *c, unsigned state)
     return n;
 }
 
-void drill_client_free(struct drill_client **client, json_t *step)
+void drill_client_free(struct drill_client *c, json_t *step)
 {
-    struct drill_client *c = *client;
-    *client = NULL;
     json_object_update_new(step, json_pack("{s:I, s:I, s:I}", "sent",
                                            json_get_int(step, "sent") + c->n - messages_count(c, UNSENT), "lost",
                                            json_get_int(step, "lost") + messages_count(c, LOST), "unchecked",
@@ -192,10 +187,14 @@ static bool is_used(const struct drill_client *c, enum probe_protocol p)
     return c->model.plan.targets[p].port && (c->model.history.has_passed[p] || p <= PROBE_IMAP);
 }
 
-int drill_client_use(struct drill_client *c, bool is_urgent, json_t *used, json_t *omitted, struct err_detail *e)
+int drill_client_use(const struct drill *d, json_t *run, const json_t *balancer, struct err_detail *e)
 {
+    struct drill_client *c = drill_client_new(d, balancer, e);
+    if (!c)
+        return ERR_UNAVAILABLE;
+    json_t *step = drill_step(run);
     const int64_t retry_until_ms = clock_steady_ms() + RETRY_FOR_MS;
-    c->model.connect_timeout_ms = is_urgent ? CONNECT_URGENT_MS : 0;
+    c->model.connect_timeout_ms = json_get_bool(step, "moved") ? CONNECT_URGENT_MS : 0; /* users are waiting */
     do {
         usleep(c->failures ? ATTEMPT_EVERY_MS * 1000 : 0);
         c->failures = 0;
@@ -207,9 +206,13 @@ int drill_client_use(struct drill_client *c, bool is_urgent, json_t *used, json_
         attempts_abort(c);
     } while (c->failures && clock_steady_ms() < retry_until_ms && !messages_count(c, LOST));
     for (unsigned p = 0; p < PROBE_PROTOCOLS; p++)
-        if (c->model.plan.targets[p].port)
-            json_array_append_new(is_used(c, p) ? used : omitted, json_string(probe_protocol_name(p)));
-    return c->failures ? err_set(e, ERR_UNAVAILABLE, "%s", c->why.text) : 0;
+        if (is_used(c, p))
+            json_array_append_new(json_object_get(step, "protocols"), json_string(probe_protocol_name(p)));
+        else if (c->model.plan.targets[p].port)
+            drill_omission_add(run, json_sprintf("%s, which the probe has never passed", probe_protocol_name(p)));
+    const int rc = c->failures ? err_set(e, ERR_UNAVAILABLE, "%s", c->why.text) : drill_client_read_back(c, e);
+    drill_client_free(c, step);
+    return rc;
 }
 
 /* -1: no attempt that began after settled_ms has passed. */
@@ -249,14 +252,13 @@ int drill_client_measure(struct drill_client *c, int64_t settled_ms, int64_t unt
 int drill_client_read_back(struct drill_client *c, struct err_detail *e)
 {
     const int64_t until_ms = clock_steady_ms() + READ_BACK_MS;
-    c->model.connect_timeout_ms = CONNECT_URGENT_MS;
     for (struct attempt *a = c->attempts; a < c->attempts + c->n; a++)
         a->message = a->message == READ ? ACKNOWLEDGED : a->message;
     for (struct attempt *a = c->attempts; a < c->attempts + c->n;) {
         const unsigned failures = c->failures;
         if (a->message == ACKNOWLEDGED) {
             a->client.first_address = c->model.first_address;
-            a->client.connect_timeout_ms = c->model.connect_timeout_ms;
+            a->client.connect_timeout_ms = CONNECT_URGENT_MS;
             a->check = probe_check_start(&a->client, PROBE_IMAP, true);
             while (attempts_poll(c) && !background_is_stopping(c->job))
                 continue;

@@ -3,11 +3,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/writes.h"
-#include "node/core/settings/settings.h"
-#include "node/operations/drill/schedule.h"
-#include "node/operations/drill/steps.h"
+#include "node/operations/monitor/probe.h"
 #include "protocol/admin/tzif.h"
-#include "replication/condition.h"
+
+#include <unistd.h>
 
 enum {
     WAIT_MS = 2000,
@@ -15,6 +14,8 @@ enum {
     PLAN_EVERY_MS = 10000,
     DAYS_MAX = 365,
     HOUR_MAX = 23,
+    TICK_WAIT_MS = 2000,
+    POLL_US = 10 * 1000,
 };
 
 /* ---- the schedule, on the leader ---- */
@@ -96,17 +97,37 @@ static void leader_work(struct drill *d)
         schedule_start(d);
 }
 
-/* ---- the jobs ---- */
+/* ---- the node's load balancer, which belongs to the main thread ---- */
 
-static void ended(void *drill, const json_t *run)
+static int balancer_work(struct background_job *job)
 {
-    drill_turn_back(drill, run);
-    if (json_member_is(run, "state", "passed"))
-        log_event(LOG_INFO, "failover drill passed", LOG_I("drill", json_get_int(run, "number")));
-    else if (json_member_is(run, "state", "failed"))
-        log_event(LOG_WARN, "failover drill failed", LOG_I("drill", json_get_int(run, "number")),
-                  LOG_S("why", json_get_text(run, "error")));
+    struct drill *d = job->state;
+    pthread_mutex_lock(&d->lock);
+    if (d->order) {
+        d->has_obeyed = ways_obey(d->services->ways, d->order);
+        json_decref(d->balancers);
+        d->balancers = json_deep_copy(ways_view(d->services->ways));
+        d->is_self_signed = probe_is_self_signed(d->tls);
+        d->order = NULL;
+    }
+    pthread_mutex_unlock(&d->lock);
+    return 0;
 }
+
+/* The wait is limited, because the main thread of a node that stops waits for this one. */
+bool drill_machine_ask(struct drill *d, struct ways_order order)
+{
+    d->order = &order;
+    for (int64_t until_ms = clock_steady_ms() + TICK_WAIT_MS; d->order && clock_steady_ms() < until_ms;)
+        usleep(POLL_US);
+    pthread_mutex_lock(&d->lock);
+    const bool is_done = !d->order && d->has_obeyed;
+    d->order = NULL;
+    pthread_mutex_unlock(&d->lock);
+    return is_done;
+}
+
+/* ---- the jobs ---- */
 
 static int work(struct background_job *job)
 {
@@ -119,20 +140,11 @@ static int work(struct background_job *job)
     return 0;
 }
 
-static int balancer_work(struct background_job *job)
-{
-    drill_machine_tick(job->state);
-    return 0;
-}
-
 struct drill *drill_new(struct services *s, const struct config *c, struct tls *tls)
 {
-    struct drill *d = mem_zalloc(sizeof *d);
-    d->services = s;
-    d->config = c;
-    d->tls = tls;
-    d->follower =
-        (struct disruption_follower){DISRUPTION_DRILL, drill_advance, ended, drill_ending, .write_tries = WRITE_TRIES};
+    struct drill *d = mem_alloc(sizeof *d);
+    *d = (struct drill){s, c, tls,
+                        .follower = {DISRUPTION_DRILL, drill_advance, drill_ended, drill_ending, WRITE_TRIES}};
     pthread_mutex_init(&d->lock, NULL);
     waiter_init(&d->follower.waiter);
     return d;

@@ -1,16 +1,21 @@
-#include "node/operations/drill/steps.h"
+/* The phases of a failover drill's step. Its witness advances them; the nodes under test only report. The drill's thread.
+ *
+ *   pending ──(safe, and it leads)──► moving ──(it has the address)──► using ──(every protocol works)──► passed, if kind is serve
+ *                                                                        │
+ *   passed ◄──(all are in service)── returning ◄──(measured)── away ◄──(safe, and the nodes agree)── arming */
+#include "node/operations/drill/drill.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/stop_risks.h"
 #include "node/core/cluster/writes.h"
-#include "node/operations/balancers/view.h"
-#include "node/operations/drill/client.h"
 #include "node/operations/monitor/probe.h"
 #include "protocol/admin/text.h"
 
+#include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -68,11 +73,10 @@ __attribute__((format(printf, 3, 4))) static void run_fail(struct drill *d, json
     disruption_end(run, "failed", admin_text(slice_str(text)), now_ms(d));
 }
 
-/* What the step waits for. Returns false. */
-static bool step_waits(json_t *step, const char *why)
+/* What the step waits for. */
+static void step_waits(json_t *step, const char *why)
 {
     json_object_set_new(step, "detail", admin_text(slice_str(why)));
-    return false;
 }
 
 /* The node, or the zone. */
@@ -85,25 +89,13 @@ static const char *subject_of(const json_t *run)
                : json_get_text(run, "zone");
 }
 
-/* Takes the reference. */
-static void omission_add(json_t *run, json_t *text)
-{
-    json_t *texts = json_object_get(run, "not_rehearsed");
-    size_t i = 0;
-    while (i < json_array_size(texts) && !json_equal(json_array_get(texts, i), text))
-        i++;
-    if (i == json_array_size(texts))
-        json_array_append(texts, text);
-    json_decref(text);
-}
-
 /* ---- the cluster ---- */
 
 bool drill_scene_open(struct drill *d, struct drill_scene *scene_r)
 {
     d->status.conditions = &d->conditions;
     status_wait(d->services, &d->follower.waiter, STATUS_WAIT_MS, &d->status);
-    if (!drill_machine_ask(d, (struct drill_order){}) || !stop_member_find(&d->status, NULL))
+    if (!drill_machine_ask(d, (struct ways_order){}) || !stop_member_find(&d->status, NULL))
         return false;
     *scene_r = (struct drill_scene){d->services, d->config, .status = &d->status, .balancers = d->balancers};
     return store_view_open(d->services->store, &scene_r->view) == 0;
@@ -112,7 +104,7 @@ bool drill_scene_open(struct drill *d, struct drill_scene *scene_r)
 /* The load balancer that the step tests, or NULL. */
 static const json_t *balancer_of(const struct drill *d, const json_t *step)
 {
-    return drill_balancer_find(d->balancers, json_get_text(step, "balancer"));
+    return balancer_find(d->balancers, json_get_text(step, "balancer"));
 }
 
 /* to: NULL for the best one. */
@@ -126,15 +118,19 @@ static int leader_transfer(struct drill *d, const char *to)
     return d->transfer.status;
 }
 
-/* holds_r: the step's load balancer has the address, or it has none. */
-static bool is_safe(struct drill *d, json_t *step, bool *holds_r)
+/* Also true if the step has no load balancer. */
+static bool has_address(const struct drill *d, const json_t *step)
+{
+    return json_member_is(step, "balancer", "") || json_get_bool(balancer_of(d, step), "holds");
+}
+
+static bool is_safe(struct drill *d, json_t *step)
 {
     struct drill_scene scene;
     struct err_detail e;
     if (!drill_scene_open(d, &scene))
         return false;
     int rc = drill_safety_check(&scene, step, &e);
-    *holds_r = json_member_is(step, "balancer", "") || json_get_bool(balancer_of(d, step), "holds");
     store_view_close(&scene.view);
     step_waits(step, rc ? e.text : "");
     return rc == 0;
@@ -156,30 +152,23 @@ static bool is_leading(struct drill *d, json_t *step)
 
 static void pending_witness(struct drill *d, json_t *run, json_t *step)
 {
-    bool holds;
-    if (!is_safe(d, step, &holds) || !is_leading(d, step))
+    if (!is_safe(d, step) || !is_leading(d, step))
         return;
-    json_object_set_new(step, "moved", json_boolean(!holds));
-    phase_move(d, run, holds ? "using" : "moving");
+    json_object_set_new(step, "moved", json_boolean(!has_address(d, step)));
+    phase_move(d, run, has_address(d, step) ? "using" : "moving");
 }
 
 static void moving_witness(struct drill *d, json_t *run, json_t *step)
 {
-    const json_t *b, *own = balancer_of(d, step);
-    const json_t *obstacle = NULL; /* the holder goes last, so a standby that stays is the cause */
-    bool is_held_elsewhere = false;
-    for (size_t i = 0; (b = json_array_get(d->balancers, i)); i++) {
-        if (b == own || !drill_balancers_share_address(b, own))
-            continue;
-        is_held_elsewhere |= json_get_bool(b, "holds");
-        if (json_member_is(b, "keepalived", "backup") || (!obstacle && json_get_bool(b, "holds")))
-            obstacle = b;
-    }
+    const json_t *own = balancer_of(d, step), *holder = balancer_other_holder(d->balancers, own);
+    const json_t *standby = balancer_standby(d->balancers, own, NULL);
+    const json_t *obstacle =
+        standby ? standby : holder; /* the holder goes last, so a standby that stays is the cause */
     json_object_set_new(step, "detail",
                         obstacle
                             ? json_sprintf("the keepalived of %s has not made way", json_get_text(obstacle, "name"))
                             : json_string(""));
-    if (is_held_elsewhere)
+    if (holder)
         d->phase.since_ms = clock_steady_ms();
     else if (json_get_bool(own, "holds"))
         phase_move(d, run, "using");
@@ -188,32 +177,14 @@ static void moving_witness(struct drill *d, json_t *run, json_t *step)
                  json_get_text(step, "balancer"));
 }
 
-static int protocols_use(struct drill *d, json_t *run, json_t *step, const json_t *balancer, struct err_detail *e)
-{
-    struct drill_client *c = drill_client_new(d->follower.job, d->config, d->trust, balancer, d->is_self_signed, e);
-    if (!c)
-        return ERR_UNAVAILABLE;
-    json_t *used = json_array(), *omitted = json_array();
-    int rc = drill_client_use(c, json_get_bool(step, "moved"), used, omitted, e);
-    rc = rc ? rc : drill_client_read_back(c, e);
-    drill_client_free(&c, step);
-    json_object_set_new(step, "protocols", used);
-    for (size_t i = 0; i < json_array_size(omitted); i++)
-        omission_add(
-            run, json_sprintf("%s, which the probe has never passed", json_string_value(json_array_get(omitted, i))));
-    json_decref(omitted);
-    return rc;
-}
-
 /* 1: not every way in has been tested since the move. A way fails at its second miss, so one test is not enough. */
 static int ways_judge(struct drill *d, json_t *run, json_t *step, const json_t *balancer, struct err_detail *e)
 {
     const int64_t held_ms = clock_steady_ms() - d->phase.seen_ms;
-    const json_t *way;
     int rc = 0;
     if (!json_get_bool(balancer, "holds"))
         return err_set(e, ERR_UNAVAILABLE, "it has lost the shared address");
-    for (size_t i = 0; (way = json_array_get(json_object_get(balancer, "ways"), i)); i++) {
+    WAYS_EACH(way, balancer) {
         const char *address = json_get_text(way, "address");
         bool is_seen = json_member_is(way, "state", WAY_WORKS) && json_get_string(way, "witness") &&
                        (!json_get_bool(step, "moved") || json_get_int(way, "age_ms") < held_ms - WAYS_TEST_MS);
@@ -223,7 +194,7 @@ static int ways_judge(struct drill *d, json_t *run, json_t *step, const json_t *
         if (!is_seen && held_ms < WAYS_WAIT_MS)
             rc = 1;
         else if (!is_seen && json_member_is(way, "state", WAY_NOT_TESTED))
-            omission_add(
+            drill_omission_add(
                 run, json_sprintf("%s at %s, which no other node can test", address, json_get_text(step, "balancer")));
         else if (!is_seen)
             return err_set(e, ERR_UNAVAILABLE, "no other node has tested %s port %lld", address,
@@ -236,7 +207,7 @@ static void using_witness(struct drill *d, json_t *run, json_t *step)
 {
     struct err_detail e;
     const json_t *balancer = balancer_of(d, step);
-    int rc = json_array_size(json_object_get(step, "protocols")) ? 0 : protocols_use(d, run, step, balancer, &e);
+    int rc = json_array_size(json_object_get(step, "protocols")) ? 0 : drill_client_use(d, run, balancer, &e);
     if (rc == 0 && !json_member_is(step, "balancer", ""))
         rc = ways_judge(d, run, step, balancer, &e);
     if (rc < 0)
@@ -255,10 +226,9 @@ static bool all_have_reported(const json_t *step, const char *key)
 
 static void arming_witness(struct drill *d, json_t *run, json_t *step)
 {
-    bool holds;
-    if (!all_have_reported(step, "boots") || !is_safe(d, step, &holds) || !is_leading(d, step))
+    if (!all_have_reported(step, "boots") || !is_safe(d, step) || !is_leading(d, step))
         return;
-    if (!holds) {
+    if (!has_address(d, step)) {
         run_fail(d, run, "%s has lost the shared address", json_get_text(step, "balancer"));
         return;
     }
@@ -272,11 +242,11 @@ static bool is_address_taken_over(struct drill *d, const json_t *step)
     bool has_partner, is_taken = false;
     const int64_t until_ms = clock_steady_ms() + WAYS_TEST_MS;
     do {
-        (void)drill_machine_ask(d, (struct drill_order){});
-        const json_t *b, *lost = balancer_of(d, step);
+        (void)drill_machine_ask(d, (struct ways_order){});
         has_partner = false;
-        for (size_t i = 0; (b = json_array_get(d->balancers, i)); i++) {
-            bool is_partner = drill_balancers_share_address(b, lost) && !drill_step_has(step, json_get_text(b, "name"));
+        ELEMENTS_EACH(b, d->balancers) {
+            bool is_partner =
+                balancer_is_partner(balancer_of(d, step), b) && !drill_step_has(step, json_get_text(b, "name"));
             has_partner |= is_partner;
             is_taken |= is_partner && json_get_bool(b, "holds");
         }
@@ -288,9 +258,7 @@ static void away_witness(struct drill *d, json_t *run, json_t *step)
 {
     struct err_detail e, unread;
     int64_t wait_ms;
-    struct drill_client *c =
-        drill_client_new(d->follower.job, d->config, d->trust, drill_balancer_find(d->balancers, d->config->name),
-                         d->is_self_signed, &e);
+    struct drill_client *c = drill_client_new(d, balancer_find(d->balancers, d->config->name), &e);
     sleep_until(d, json_get_int(step, "away_ms") - BEFORE_MS);
     const int64_t in_ms = json_get_int(step, "away_ms") - now_ms(d), away_ms = clock_steady_ms() + in_ms;
     if (!c || in_ms < -EARLY_MS) {
@@ -311,13 +279,12 @@ static void away_witness(struct drill *d, json_t *run, json_t *step)
             phase_move(d, run, "returning");
     }
     if (c)
-        drill_client_free(&c, step);
+        drill_client_free(c, step);
 }
 
 static void returning_witness(struct drill *d, json_t *run, json_t *step)
 {
-    bool holds;
-    if (!all_have_reported(step, "absent") || !is_safe(d, step, &holds))
+    if (!all_have_reported(step, "absent") || !is_safe(d, step))
         d->phase.since_ms = clock_steady_ms();
     else if (clock_steady_ms() - d->phase.since_ms >= SETTLE_MS)
         step_pass(d, run);
@@ -337,6 +304,21 @@ static void arming_subject(struct drill *d, json_t *run, json_t *step)
                             json_integer((json_int_t)d->follower.now.boot));
 }
 
+/* Stops the whole process. The kernel continues it after `ms`, whatever becomes of the drill. Returns for how long it stood still.
+ * The timer repeats, in case it first fires before the stop. */
+static int64_t process_freeze(int64_t ms)
+{
+    struct sigevent wake = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGCONT};
+    const struct itimerspec when = {.it_value = {ms / 1000, ms % 1000 * 1000000}, .it_interval.tv_sec = 1};
+    const int64_t began_ms = clock_steady_ms();
+    timer_t timer;
+    if (timer_create(CLOCK_MONOTONIC, &wake, &timer))
+        return 0;
+    bool has_stopped = timer_settime(timer, 0, &when, NULL) == 0 && raise(SIGSTOP) == 0;
+    timer_delete(timer);
+    return has_stopped ? clock_steady_ms() - began_ms : 0;
+}
+
 /* Returns what went wrong, or NULL. A stop that is late or short would make the wait look better than it is. */
 static const char *stop_run(struct drill *d, const json_t *run, int64_t away_ms)
 {
@@ -346,14 +328,14 @@ static const char *stop_run(struct drill *d, const json_t *run, int64_t away_ms)
         disruption_read(d->services, &lock) || lock.kind != DISRUPTION_DRILL)
         return "it missed the agreed time";
     log_event(LOG_INFO, "failover drill stops this node", LOG_I("drill", json_get_int(run, "number")));
-    if (drill_balancer_find(d->balancers, d->config->name)) {
-        if (!drill_machine_ask(d, (struct drill_order){.crashes = true}) || !d->has_crashed)
+    if (balancer_find(d->balancers, d->config->name)) {
+        if (!drill_machine_ask(d, (struct ways_order){.crashes = true}))
             return "merlion-balancer.service does not respond; restart it";
         usleep(CRASH_US);
     }
     if (now_ms(d) - away_ms > LATE_MS)
         return "it missed the agreed time";
-    d->stop.absent_ms = drill_machine_freeze(DRILL_AWAY_MS);
+    d->stop.absent_ms = process_freeze(DRILL_AWAY_MS);
     return d->stop.absent_ms < DRILL_AWAY_MS - EARLY_MS ? "its process did not stay stopped" : NULL;
 }
 
@@ -437,7 +419,7 @@ void drill_advance(void *drill, json_t *run)
     const bool is_moving = !is_overdue && json_member_is(step, "state", "moving");
     const bool is_witness = json_member_is(step, "witness", d->config->name);
     const bool has_balancers =
-        drill_machine_ask(d, (struct drill_order){.give_to = is_moving ? json_get_string(step, "balancer") : NULL});
+        drill_machine_ask(d, (struct ways_order){.give_to = is_moving ? json_get_string(step, "balancer") : NULL});
     if (is_witness && !d->trust) /* before the address moves or a stop is ordered */
         d->trust = probe_trust_load(d->config);
     if (is_overdue)
@@ -452,13 +434,19 @@ void drill_advance(void *drill, json_t *run)
         json_object_set_new(run, "deadline_ms", json_integer(now_ms(d) + 1000 * phase_of(run)->limit_s));
 }
 
-void drill_turn_back(struct drill *d, const json_t *run)
+void drill_ended(void *drill, const json_t *run)
 {
+    struct drill *d = drill;
     const json_t *step = drill_step(run);
     const bool turns_back = json_get_bool(run, "turns_back");
-    const bool has_address = json_get_bool(step, "moved") && json_member_is(step, "balancer", d->config->name);
-    (void)drill_machine_ask(d, (struct drill_order){.leaves = turns_back && has_address,
-                                                    .has_failed = json_member_is(run, "state", "failed")});
+    const bool has_moved_here = json_get_bool(step, "moved") && json_member_is(step, "balancer", d->config->name);
+    (void)drill_machine_ask(d, (struct ways_order){.leaves = turns_back && has_moved_here,
+                                                   .has_failed = json_member_is(run, "state", "failed")});
     if (turns_back && d->follower.now.is_leader && json_member_is(step, "leader", d->config->name))
         (void)leader_transfer(d, NULL);
+    if (json_member_is(run, "state", "passed"))
+        log_event(LOG_INFO, "failover drill passed", LOG_I("drill", json_get_int(run, "number")));
+    else if (json_member_is(run, "state", "failed"))
+        log_event(LOG_WARN, "failover drill failed", LOG_I("drill", json_get_int(run, "number")),
+                  LOG_S("why", json_get_text(run, "error")));
 }

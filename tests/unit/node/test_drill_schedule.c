@@ -1,5 +1,5 @@
 /* When a scheduled failover drill is due. */
-#include "node/operations/drill/schedule.h"
+#include "node/operations/drill/record.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

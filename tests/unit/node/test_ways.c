@@ -1,7 +1,5 @@
 /* How the load balancers are judged from the members' reports, and what follows from that. */
-#include "node/operations/balancers/decisions.h"
-#include "node/operations/balancers/inventory.h"
-#include "node/operations/balancers/outside.h"
+#include "node/operations/balancers/report.h"
 #include "node/operations/balancers/view.h"
 #include "protocol/admin/route_schema.h"
 
