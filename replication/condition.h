@@ -51,7 +51,7 @@ struct condition_kind {
     const char *subjects; /* for a notice about addresses: the JSON field that lists them */
     /* Duties that the node leaves, but only while a node without this condition can take them (replication/serving.h). */
     uint8_t leaves;
-    uint8_t grade; /* with `leaves`: a number that no self-test has (node/operations/readiness/tests.h) */
+    uint8_t grade; /* with `leaves`: a number that no self-test has (enum node_test) */
 };
 extern const struct condition_kind condition_kinds[CONDITION_CODES];
 

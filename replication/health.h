@@ -52,13 +52,10 @@ struct replication_health {
 
     unsigned peer_n;
     struct peer_health peers[REPLICATION_MEMBERS_MAX];
-    struct cluster_conditions conditions; /* this node is the first; n is 0 for a moment after the start */
+    struct serving_view serving; /* this node is the first */
 };
-/* At most 0.6 s old, apart from `unresponsive`, `expects_leader` and `disk_stalled`. r may be NULL. */
+/* At most 0.6 s old, apart from `unresponsive`, `expects_leader`, `disk_stalled` and the offers. r may be NULL. */
 void replication_health(struct replication *r, struct replication_health *h_r);
-
-/* The offers that the node has made and received, its own first. Copied. */
-void replication_offers_set(struct replication *r, const struct offers *offers);
 
 /* Writes are refused because acknowledge.zones cannot be met. r may be NULL. */
 bool replication_zone_refuses(struct replication *r);

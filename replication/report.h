@@ -3,7 +3,7 @@
 #ifndef REPLICATION_REPORT_H
 #define REPLICATION_REPORT_H
 
-#include "replication/replication.h"
+#include "replication/serving.h"
 
 /* A member of 0.8.0 does not report its links, so they are assumed. */
 static inline bool member_links_have(const struct member_links *links, uint64_t member)
@@ -16,8 +16,8 @@ static inline bool member_links_have(const struct member_links *links, uint64_t 
 
 /* Parts whose bytes only their owner understands. The numbers are sent to other nodes. */
 enum part_kind : uint8_t {
-    PART_CONFIG,    /* node/operations/readiness/peers.c */
-    PART_TESTS,     /* the same */
+    PART_CONFIG,    /* node/operations/readiness/readiness.c */
+    PART_OFFER, /* replication_offer_set */
     PART_WAYS,      /* node/operations/balancers/report.h */
     PART_READ_ONLY, /* node/operations/readiness/read_only.c */
     PART_KINDS
@@ -25,6 +25,8 @@ enum part_kind : uint8_t {
 
 /* Copies the part, for the next replication_report. */
 void replication_part_set(struct replication *r, enum part_kind kind, struct slice bytes);
+/* The same for the node's offer, which replication_health returns with those of the others. is_balanced: as in serving_view. */
+void replication_offer_set(struct replication *r, const struct offer *offer, bool is_balanced);
 /* Takes the node's conditions, and leaves `found` empty. Sends the report if a part or the set of codes has changed, and otherwise
  * once a second. Call it a few times a second: a node that stops doing so becomes unknown to the others. */
 void replication_report(struct replication *r, struct conditions *found);

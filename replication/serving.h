@@ -1,4 +1,4 @@
-/* Who serves and who leads: one function of all members' conditions (docs/internals/replication.md). Every node evaluates it on its
+/* Who serves and who leads: one function of all members' reports (docs/internals/replication.md). Every node evaluates it on its
  * own view, which may be a moment old. Pure. */
 #ifndef REPLICATION_SERVING_H
 #define REPLICATION_SERVING_H
@@ -24,19 +24,38 @@ enum {
     GRADES_OF_SPEED = GRADE_SLOW | GRADE_RESERVE | GRADE_STALLED,
 };
 
-/* What a member's own tests have found. All zero apart from `member` once that is too old. */
+/* The bits of GRADE_TESTS (docs/reference/self-tests.md). */
+enum node_test {
+    TEST_SPACE = 0, /* not a grade, as it takes away the duty itself: it refuses new mail that a peer accepts */
+    TEST_PARSER = 2,
+    TEST_RESOLVER = 4,
+    TEST_MILTER = 6,
+    TEST_FILTER = 8,
+    TEST_SCANNER = 9, /* it defers mail, which a node with a failed spam filter accepts */
+    TEST_INODES = 10,
+    TEST_CERTIFICATE_TRUST = 12,
+    TEST_SNI = 13,
+    TEST_DIRECTORY = 14,
+    TEST_CAPACITY = 16,
+    TEST_CERTIFICATE_NAME = 18,
+    TEST_CERTIFICATE_ISSUER = 20,
+    TEST_CERTIFICATE_DATES = 22,
+    TEST_SESSION = 24,
+    TEST_LISTENERS = 26,
+    TESTS = 32
+};
+
+/* Without a load balancer, the names that these tests miss may lead only to other nodes. */
+enum { TESTS_OF_NAMES = 1 << TEST_CERTIFICATE_NAME | 1 << TEST_SNI };
+
+/* What a member's own tests have found. It travels in the member's report. */
 struct offer {
-    uint64_t member;
-    uint64_t balancers;      /* a bit for the hash of each address that checks its health */
     uint32_t duties;         /* that it could take: it is not drained, full, cut off or configured otherwise */
     uint32_t failed[DUTIES]; /* GRADE_… */
     uint32_t passed;         /* the tests that it has passed since it learned that another node fails them */
-    uint32_t inconclusive;   /* tests whose failure is no reason for it to leave */
-};
-
-struct offers {
-    unsigned n;
-    struct offer list[REPLICATION_MEMBERS_MAX + 1];
+    bool holds_address;      /* node/operations/readiness/shared_address_0_8.h */
+    uint64_t balancers;      /* a bit for the hash of each address that checks its health */
+    uint64_t account;        /* whose directory TEST_DIRECTORY failed for */
 };
 
 enum disk_level {
@@ -46,18 +65,22 @@ enum disk_level {
     DISK_EXHAUSTED, /* half of the reserve is gone too, or writes fail */
 };
 
-struct member_conditions {
-    struct offer offer;
+struct serving_member {
+    struct offer offer; /* all zero once it is too old */
     uint32_t speed; /* GRADES_OF_SPEED */
     enum disk_level disk;
     bool votes;
     bool keeps_up;      /* it has reported lately, has the state, and is neither slow nor stalled */
     bool declines_lead; /* it drains, syncs, is silent, or has lead = no */
+    bool has_offered; /* the offer is its own, and recent */
+    uint64_t id;
 };
 
-struct cluster_conditions {
+/* The members as one node sees them: the input of serving_decide. */
+struct serving_view {
     unsigned n, voters;
-    struct member_conditions members[REPLICATION_MEMBERS_MAX + 1];
+    struct serving_member members[REPLICATION_MEMBERS_MAX + 1];
+    bool is_balanced; /* a load balancer is in front of the nodes */
 };
 
 struct serving_decision {
@@ -69,11 +92,11 @@ struct serving_decision {
 };
 
 /* The decision for c->members[index]. */
-struct serving_decision serving_decide(const struct cluster_conditions *c, unsigned index);
+struct serving_decision serving_decide(const struct serving_view *c, unsigned index);
 /* Nothing speaks against this member as leader. */
-bool serving_can_lead(const struct member_conditions *m);
-/* Replaces the members' offers, and adds members that `c` lacks. The first of both is the same one. */
-void serving_offers_apply(struct cluster_conditions *c, const struct offers *offers);
+bool serving_can_lead(const struct serving_member *m);
+/* The member's index, or c->n. */
+unsigned serving_member_find(const struct serving_view *c, uint64_t id);
 
 /* The back-off for every cause. */
 struct hysteresis {
@@ -84,5 +107,7 @@ struct hysteresis {
 
 /* Becomes active at once, and inactive when the condition has been false for 10 s; after relapses, for 20 s and then 40 s. */
 bool hysteresis_update(struct hysteresis *h, bool condition, int64_t now_ms);
+/* Whether the condition has been true for so long. *since_ms is when it became true, and 0 while it is false. */
+bool has_been_true(int64_t *since_ms, bool condition, int64_t now_ms, int64_t duration_ms);
 
 #endif

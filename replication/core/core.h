@@ -452,7 +452,6 @@ struct replication {
     uint64_t agreed;              /* the follower whose answer, no refusal, libraft is working on; 0: none */
     struct membership membership; /* membership.c and membership_request.c */
     struct gone gone;             /* gone.c */
-    struct offers offers;         /* conditions.c, under now_lock */
     struct slow slow;             /* slow.c */
     struct elections elections;   /* elections.c */
     struct zone_rule zone_rule;   /* zone_rule.c */
@@ -795,10 +794,9 @@ void report_heard(struct replication *r, struct peer *p, struct slice payload);
 bool report_is_fresh(const struct peer *p, int64_t now);
 /* Its round trips take so long that operators' commands do not wait for it. */
 bool peer_is_distant_standby(const struct peer *p, int64_t now);
-
-/* ---- conditions.c ---- */
-struct member_conditions conditions_of_peer(const struct peer *p, int64_t now);
-void conditions_collect(struct replication *r, int64_t now, struct cluster_conditions *c);
+struct serving_member serving_member_of_peer(const struct peer *p, int64_t now);
+/* This node is the first, and r->peers follow in their order. */
+void serving_view_collect(struct replication *r, int64_t now, struct serving_view *c);
 
 /* ---- slow.c ---- */
 void slow_beat(struct replication *r, int64_t now, int64_t late_ms); /* late_ms: how late the thread woke for it */

@@ -87,11 +87,13 @@ void replication_part_set(struct replication *r, enum part_kind kind, struct sli
     pthread_mutex_unlock(&r->now_lock);
 }
 
-void member_report_hurry(struct replication *r)
+void replication_offer_set(struct replication *r, const struct offer *offer, bool is_balanced)
 {
-    pthread_mutex_lock(&r->now_lock);
-    r->exchange.due_ms = 0;
-    pthread_mutex_unlock(&r->now_lock);
+    struct buf part = {};
+    offer_write(offer, &part);
+    r->exchange.is_balanced = is_balanced;
+    replication_part_set(r, PART_OFFER, buf_slice(&part));
+    buf_close(&part);
 }
 
 void replication_report(struct replication *r, struct conditions *found)

@@ -19,12 +19,13 @@ struct member_report {
     struct slice parts[PART_KINDS]; /* borrowed; p is nullptr if the report lacks the part */
 };
 
-/* In struct replication, under now_lock. */
+/* In struct replication, under now_lock unless atomic. */
 struct report_exchange {
     struct conditions found; /* replication_report */
     struct bytes *own[PART_KINDS];
-    struct task sending; /* `run` is set while it is posted: reports must not pile up behind a blocked thread */
-    int64_t due_ms;      /* steady clock; 0: something has changed */
+    _Atomic bool is_balanced; /* replication_offer_set */
+    struct task sending;      /* `run` is set while it is posted: reports must not pile up behind a blocked thread */
+    _Atomic int64_t due_ms;   /* steady clock; 0: send the next report at once */
     struct report_part others[REPLICATION_MEMBERS_MAX][PART_KINDS];
 };
 
@@ -34,6 +35,9 @@ void member_text_copy(char *out, size_t size, struct slice text);
 void member_report_write(const struct member_report *report, int64_t steady_ms, struct buf *out);
 /* Pure. The caller closes report_r->conditions, also after ERR_PROTOCOL. */
 [[nodiscard]] int member_report_read(struct slice in, int64_t steady_ms, struct member_report *report_r);
+/* PART_OFFER. Pure. What is cut short offers nothing, and anything after the known fields is ignored. */
+void offer_write(const struct offer *offer, struct buf *out);
+struct offer offer_read(struct slice bytes);
 
 /* This node's report, without parts. Its conditions belong to r, and are valid until the next call. */
 struct member_report member_report_own(struct replication *r);
@@ -44,8 +48,6 @@ void member_report_heard(struct replication *r, uint64_t member, struct slice pa
 /* Keeps the report as the peer's last, and takes its conditions. */
 void member_report_keep(struct peer *p, struct member_report *report);
 void member_part_keep(struct replication *r, uint64_t member, enum part_kind kind, struct slice bytes);
-/* Sends the next report at once. Any thread. */
-void member_report_hurry(struct replication *r);
 /* Drops a former member's parts. */
 void member_parts_forget(struct replication *r, uint64_t member);
 void member_reports_close(struct replication *r);

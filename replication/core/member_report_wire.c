@@ -119,3 +119,27 @@ int member_report_read(struct slice payload, int64_t steady_ms, struct member_re
     }
     return in.failed ? ERR_PROTOCOL : 0;
 }
+
+void offer_write(const struct offer *offer, struct buf *out)
+{
+    buf_put_u64(out, offer->duties);
+    for (unsigned d = 0; d < DUTIES; d++)
+        buf_put_u64(out, offer->failed[d]);
+    buf_put_u64(out, offer->passed);
+    buf_put_u64(out, offer->holds_address);
+    buf_put_u64(out, offer->balancers);
+    buf_put_u64(out, offer->account);
+}
+
+struct offer offer_read(struct slice bytes)
+{
+    struct reader in = {.in = bytes};
+    struct offer offer = {.duties = (uint32_t)read_u64(&in)};
+    for (unsigned d = 0; d < DUTIES; d++)
+        offer.failed[d] = (uint32_t)read_u64(&in);
+    offer.passed = (uint32_t)read_u64(&in);
+    offer.holds_address = read_u64(&in) != 0;
+    offer.balancers = read_u64(&in);
+    offer.account = read_u64(&in);
+    return in.failed ? (struct offer){} : offer;
+}

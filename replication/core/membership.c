@@ -74,7 +74,7 @@ bool membership_status_is_fresh(const struct peer *p, int64_t now)
 
 bool membership_heir_fit(const struct peer *p, int64_t now)
 {
-    const struct member_conditions m = conditions_of_peer(p, now);
+    const struct serving_member m = serving_member_of_peer(p, now);
     return serving_can_lead(&m);
 }
 
@@ -521,9 +521,9 @@ void membership_tick(struct replication *r, int64_t now)
             m->status_ms = now + POLL_MS;
         status_poll(r);
     }
-    struct cluster_conditions conditions;
-    conditions_collect(r, now, &conditions);
-    const struct serving_decision own = serving_decide(&conditions, 0);
+    struct serving_view view;
+    serving_view_collect(r, now, &view);
+    const struct serving_decision own = serving_decide(&view, 0);
     uint64_t to = own.is_poor_leader ? heir(r, true, own.heirs) : slow_better_leader(r, now);
     if (to != 0 && now >= m->unfit_ms) {
         m->unfit_ms = now + UNFIT_RETRY_MS;

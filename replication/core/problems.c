@@ -51,13 +51,6 @@ static void bodies_say(struct replication *r, struct conditions *out)
 enum { ONE_WAY_MS = 3000 }; /* who has just come back is dialled a moment later */
 enum { BROKEN_MS = 8000 };  /* the others notice a failed node a few seconds later, or a returning one earlier */
 
-static bool has_lasted(int64_t *since_ms, bool holds, int64_t now, int64_t duration_ms)
-{
-    if (!holds || !*since_ms)
-        *since_ms = holds ? now : 0;
-    return holds && now - *since_ms >= duration_ms;
-}
-
 /* Whether a voter has just reported a link to it, so that it runs. */
 static bool is_seen_by_others(const struct replication *r, uint64_t member, int64_t now)
 {
@@ -78,10 +71,10 @@ static void links_say(struct replication *r, struct conditions *out)
         struct peer *p = r->peers[i];
         const bool is_linked = core_link(r, p->id), is_dialled = p->out && link_is_up(p->out);
         const bool is_cut = !is_linked && has_joined && peer_is_replica(p) && is_seen_by_others(r, p->id, now);
-        if (has_lasted(&p->one_way_ms, p->in_config && is_linked && !is_dialled, now, ONE_WAY_MS))
+        if (has_been_true(&p->one_way_ms, p->in_config && is_linked && !is_dialled, now, ONE_WAY_MS))
             condition_add(out, CONDITION_PEER_PORT_UNREACHABLE,
                           "it cannot connect to %s, although that node (%s) connects to it", p->address, p->name);
-        if (has_lasted(&p->cut_ms, is_cut, now, BROKEN_MS))
+        if (has_been_true(&p->cut_ms, is_cut, now, BROKEN_MS))
             condition_add(out, CONDITION_LINK_BROKEN,
                           "it has no link to %s (%s), which other nodes reach: check the route and the firewall",
                           p->name, p->address);

@@ -16,9 +16,9 @@ constexpr unsigned STANDBY_ANSWER_MS = 60000;
 /* ---- parts ---- */
 
 static const char *const prefixes[PART_KINDS] = {
-    [PART_CONFIG] = "\x09\x01", [PART_TESTS] = "\x09\x02", [PART_WAYS] = "\x0a", [PART_READ_ONLY] = "\x0b"};
+    [PART_CONFIG] = "\x09\x01", [PART_OFFER] = "\x09\x02", [PART_WAYS] = "\x0a", [PART_READ_ONLY] = "\x0b"};
 static const char config_request[] = "\x09\x03";
-constexpr size_t CHECKSUM_AT = 64; /* in PART_TESTS: that of PART_CONFIG */
+constexpr size_t CHECKSUM_AT = 64; /* in PART_OFFER: that of PART_CONFIG */
 
 bool report_0_8_tell(struct link *l, const struct member_report *own)
 {
@@ -26,8 +26,8 @@ bool report_0_8_tell(struct link *l, const struct member_report *own)
         return false;
     for (unsigned kind = 0; kind < PART_KINDS; kind++) {
         struct buf part = {};
-        buf_append_slice(&part, kind == PART_TESTS ? slice_first(own->parts[kind], CHECKSUM_AT) : own->parts[kind]);
-        if (kind == PART_TESTS)
+        buf_append_slice(&part, kind == PART_OFFER ? slice_first(own->parts[kind], CHECKSUM_AT) : own->parts[kind]);
+        if (kind == PART_OFFER)
             buf_put_u64(&part, checksum64(own->parts[PART_CONFIG]));
         if (own->parts[kind].n > 0)
             link_send(l, LINK_TELL, slice_str(prefixes[kind]), buf_slice(&part));
@@ -62,8 +62,8 @@ bool report_0_8_told(struct replication *r, uint64_t member, struct slice bytes)
         const struct slice prefix = slice_str(prefixes[kind]), part = slice_from(bytes, prefix.n);
         if (!slice_eq(slice_first(bytes, prefix.n), prefix))
             continue;
-        member_part_keep(r, member, (enum part_kind)kind, kind == PART_TESTS ? slice_first(part, CHECKSUM_AT) : part);
-        if (kind == PART_TESTS) { /* they come once a second */
+        member_part_keep(r, member, (enum part_kind)kind, kind == PART_OFFER ? slice_first(part, CHECKSUM_AT) : part);
+        if (kind == PART_OFFER) { /* they come once a second */
             config_check(r, member, part);
             standby_poll(r, member);
         }

@@ -3,7 +3,7 @@
  * At each beat a node measures itself, judges itself (slow.c) and the zones (zone_rule.c, lag.c), tells every peer, and publishes
  * the result for other threads. A probe is a ping that needs a full-sized packet. Only one is under way to each peer, so a link that
  * is simply down loses one probe, and does not count as slow when it returns. */
-#include "replication/core/core.h"
+#include "replication/core/membership.h"
 
 #include "base/clock.h"
 
@@ -107,6 +107,68 @@ void report_heard(struct replication *r, struct peer *p, struct slice payload)
         zone_rule_told(r, report.zone_index, report.zone_away);
 }
 
+/* ---- the input of serving_decide ---- */
+
+static uint32_t speed_of(unsigned cause, bool is_stalled)
+{
+    return cause == SLOW_NONE ? 0 : is_stalled ? GRADE_STALLED : cause == SLOW_RESERVE ? GRADE_RESERVE : GRADE_SLOW;
+}
+
+/* The offer stands in until the peer's own has arrived. */
+struct serving_member serving_member_of_peer(const struct peer *p, int64_t now)
+{
+    const struct report *report = &p->health.report;
+    const struct peer_status *s = &p->status;
+    const bool works = report_is_fresh(p, now) && !report->syncing && report->stalled_ms == 0;
+    return (struct serving_member){.id = p->id, .offer.duties = works && report->serves ? DUTIES_ALL : 0,
+                                      .speed = speed_of(report->cause, report->stalled_ms != 0),
+                                      .disk = s->disk_full    ? DISK_FULL
+                                              : s->disk_short ? DISK_SHORT
+                                                              : DISK_AMPLE,
+                                      .votes = p->role == RAFT_VOTER,
+                                      .keeps_up = works && report->cause == SLOW_NONE,
+                                      .declines_lead = !membership_status_is_fresh(p, now) || s->syncing ||
+                                                       s->draining || report->no_lead || report->stalled_ms != 0};
+}
+
+/* Under now_lock. Takes the offers from the reports, also from that of a member that is not yet among r->peers. */
+static void offers_fill(const struct replication *r, struct serving_view *c)
+{
+    const struct report_exchange *x = &r->exchange;
+    c->is_balanced = x->is_balanced;
+    c->members[0].has_offered = x->own[PART_OFFER];
+    if (x->own[PART_OFFER])
+        c->members[0].offer = offer_read(bytes_slice(x->own[PART_OFFER]));
+    for (unsigned slot = 0; slot < REPLICATION_MEMBERS_MAX; slot++) {
+        const struct report_part *part = &x->others[slot][PART_OFFER];
+        const unsigned i = serving_member_find(c, part->member);
+        if (!part->bytes || i > REPLICATION_MEMBERS_MAX)
+            continue;
+        struct serving_member *m = &c->members[i];
+        c->n += i == c->n;
+        m->id = part->member;
+        m->has_offered = report_part_is_fresh(part);
+        m->offer = m->has_offered ? offer_read(bytes_slice(part->bytes)) : (struct offer){};
+    }
+}
+
+void serving_view_collect(struct replication *r, int64_t now, struct serving_view *c)
+{
+    *c = (struct serving_view){.n = 1, .voters = core_voters(r)};
+    c->members[0] = (struct serving_member){.id = r->identity.node_id, .offer.duties = DUTIES_ALL,
+                                               .speed = speed_of(r->slow.cause, r->slow.stalled_ms != 0),
+                                               .disk = r->disk_level,
+                                               .votes = core_is_voter(r, r->identity.node_id),
+                                               .keeps_up = r->slow.cause == SLOW_NONE && !r->syncing,
+                                               .declines_lead =
+                                                   r->c.no_lead || core_awaits_upgrade(r) || core_is_out_of_service(r)};
+    for (unsigned i = 0; i < r->n_peers && i < REPLICATION_MEMBERS_MAX; i++)
+        c->members[c->n++] = serving_member_of_peer(r->peers[i], now);
+    pthread_mutex_lock(&r->now_lock);
+    offers_fill(r, c);
+    pthread_mutex_unlock(&r->now_lock);
+}
+
 /* ---- for other threads ---- */
 
 static void peer_publish(struct replication *r, const struct peer *p, int64_t now, struct peer_health *out)
@@ -139,7 +201,7 @@ static void publish(struct replication *r, int64_t now)
     for (unsigned i = 0; i < r->n_peers; i++)
         if (peer_is_replica(r->peers[i]))
             peer_publish(r, r->peers[i], now, &h.peers[h.peer_n++]);
-    conditions_collect(r, now, &h.conditions);
+    serving_view_collect(r, now, &h.serving);
     pthread_mutex_lock(&r->now_lock);
     h.expects_leader = r->health.expects_leader; /* status_now_update */
     r->health = h;
@@ -163,6 +225,9 @@ void replication_health(struct replication *r, struct replication_health *h_r)
     }
     pthread_mutex_lock(&r->now_lock);
     *h_r = r->health;
+    h_r->serving.n += h_r->serving.n == 0; /* before the first beat */
+    h_r->serving.members[0].id = r->identity.node_id;
+    offers_fill(r, &h_r->serving);
     h_r->unresponsive = clock_steady_ms() - r->now.ms >= UNRESPONSIVE_MS;
     pthread_mutex_unlock(&r->now_lock);
     h_r->disk_stalled = replication_disk_wait_ms(r) >= DISK_STALLED_MS;

@@ -172,8 +172,8 @@ static enum slow_cause cause_find(struct replication *r, int64_t now)
 /* A node in reserve has not opened its listeners, so it is asked for what it could offer. */
 static struct serving_decision serving_now(struct replication *r, int64_t now, unsigned *could_r)
 {
-    struct cluster_conditions c;
-    conditions_collect(r, now, &c);
+    struct serving_view c;
+    serving_view_collect(r, now, &c);
     const bool is_full = r->disk_full || r->state_full || atomic_load(&r->others_full) || r->zone_rule.away;
     if (replication_in_reserve(r)) {
         c.members[0].offer.duties = r->c.no_clients ? 0 : is_full ? 1U << DUTY_READ : DUTIES_CLIENTS;

@@ -60,7 +60,7 @@ void tell_tick(struct replication *r)
         struct peer *p = r->peers[i];
         bool there = p->in_config && core_link(r, p->id);
         if (there != p->there)
-            member_report_hurry(r);
+            r->exchange.due_ms = 0;
         if (there && !p->there && r->c.member_up)
             r->c.member_up(r->c.arg, p->id);
         p->there = there;

@@ -406,7 +406,7 @@ MUTANTS = {
     # Members that are too old, and the time before an old cluster finalizes (script_upgrade.c).
     "too-old-member-admitted": [("replication/core/peers.c", "hello->format_max < r->c.format_min", "false")],
     "too-old-cluster-joined": [("replication/core/joiner.c", "hello->format_max <= j->format_min", "hello->format_max < j->format_min")],
-    "leads-before-the-upgrade": [("replication/core/conditions.c", " || core_awaits_upgrade(r)", "")],
+    "leads-before-the-upgrade": [("replication/core/reports.c", " || core_awaits_upgrade(r) ||", " ||")],
     # The two-zone rule (plan.two_zones).
     "two-zones-forget-bodies": [("replication/bodies/put.c", "(!u->p->two_zones || is_in_two_zones(u, false))", "true")],
     "two-zones-forget-the-log": [("replication/core/propose.c", "result->index <= r->zone_rule.index", "result->index")],

@@ -38,9 +38,9 @@ static json_t *duties_json(const struct member_limits *l)
                      !l->no_lead);
 }
 
-static json_t *serves_json(const struct cluster_conditions *conditions, unsigned index)
+static json_t *serves_json(const struct serving_view *view, unsigned index)
 {
-    const unsigned duties = serving_decide(conditions, index).duties;
+    const unsigned duties = serving_decide(view, index).duties;
     return json_pack("{s:b, s:b, s:b}", "read", duties >> DUTY_READ & 1, "write", duties >> DUTY_WRITE & 1, "outbound",
                      duties >> DUTY_OUTBOUND & 1);
 }
@@ -51,7 +51,7 @@ static json_t *figure_json(const struct member_status *m, uint64_t n)
 }
 
 static json_t *member_json(const struct replication_status *s, const struct member_status *m,
-                           const struct cluster_conditions *conditions)
+                           const struct serving_view *view)
 {
     json_t *row = json_pack("{s:s, s:o, s:s, s:s, s:b, s:b, s:I, s:s, s:s, s:s}", "name", m->name, "id",
                             json_sprintf("%llu", (unsigned long long)m->id), "role", problems_member_role(m), "state",
@@ -67,7 +67,7 @@ static json_t *member_json(const struct replication_status *s, const struct memb
     json_object_set_new(row, "lag_bytes", json_integer((json_int_t)m->lag_bytes));
     json_object_set_new(row, "duties", duties_json(&m->limits));
     json_object_set_new(row, "serves",
-                        problems_member_answers(m) ? serves_json(conditions, (unsigned)(m - s->members)) : json_null());
+                        problems_member_answers(m) ? serves_json(view, (unsigned)(m - s->members)) : json_null());
     return row;
 }
 
@@ -96,16 +96,15 @@ static json_t *status_json(struct admin_call *c, bool with_notices)
     const struct replication_status *s = &c->status;
     struct services *services = c->host->services;
     struct replication_health health;
-    struct cluster_conditions conditions;
     json_t *members = json_array();
     const char *leader = nullptr;
     char upgrade[512];
     replication_health(services->replication, &health);
-    forecast_conditions(s, &health.conditions, &conditions);
+    const struct serving_view view = serving_view_of_status(s, &health.serving);
     for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
         if (!m->name[0]) /* removed a moment ago */
             continue;
-        json_array_append_new(members, member_json(s, m, &conditions));
+        json_array_append_new(members, member_json(s, m, &view));
         leader = m->id == s->leader ? m->name : leader;
     }
     upgrade_tell(s, upgrade, sizeof upgrade);

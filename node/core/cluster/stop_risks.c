@@ -48,7 +48,7 @@ static bool could_lead(const struct replication_status *s, const struct member_s
 struct stop {
     const struct replication_status *s;
     const struct member_status *stopped;
-    struct cluster_conditions before;
+    struct serving_view before;
     bool needs_two_zones;
     char faults[200]; /* "; node3 is not available (unreachable)", for each replica or link that does not count */
 };
@@ -95,11 +95,13 @@ static void copies_judge(const struct stop *stop, const struct member_status *le
 /* A slow node takes over. One that has left its clients because it fails a test would get them back, and fail them. */
 static void clients_judge(const struct stop *stop, const struct member_status *leader, struct stop_risks *risks)
 {
-    struct cluster_conditions after = stop->before;
+    struct serving_view after = stop->before;
     unsigned served = 0, served_well = 0;
     for (unsigned i = 0; i < after.n; i++)
-        if (!follows(stop, &stop->s->members[i], leader))
-            after.members[i] = (struct member_conditions){};
+        if (!follows(stop, &stop->s->members[i], leader)) { /* its test results still count toward what most pass */
+            after.members[i].offer.balancers = after.members[i].offer.duties = 0;
+            after.members[i].keeps_up = false;
+        }
     for (unsigned i = 0; i < after.n; i++) {
         const struct serving_decision now = serving_decide(&stop->before, i);
         const unsigned duties = serving_decide(&after, i).duties & DUTIES_CLIENTS;
@@ -115,28 +117,26 @@ static void clients_judge(const struct stop *stop, const struct member_status *l
         RISK_SET(risks, STOP_CLIENTS, "Its clients would go to a node that fails its self-test; see mailctl status");
 }
 
-void forecast_conditions(const struct replication_status *s, const struct cluster_conditions *known,
-                         struct cluster_conditions *c_r)
+struct serving_view serving_view_of_status(const struct replication_status *s, const struct serving_view *known)
 {
-    *c_r = (struct cluster_conditions){.n = s->n, .voters = known->voters};
+    struct serving_view view = {.n = s->n, .voters = known->voters, .is_balanced = known->is_balanced};
     for (unsigned i = 0; i < s->n; i++) {
         const struct member_status *m = &s->members[i];
-        for (unsigned k = 0; k < known->n; k++)
-            if (known->members[k].offer.member == m->id)
-                c_r->members[i] = known->members[k];
-        c_r->members[i].offer.duties =
+        const unsigned k = serving_member_find(known, m->id);
+        view.members[i] = k < known->n ? known->members[k] : (struct serving_member){};
+        view.members[i].offer.duties =
             ((m->limits.no_clients ? 0 : DUTIES_CLIENTS) | (m->limits.no_deliveries ? 0 : DUTIES_OUTBOUND)) &
             ~condition_set_takes(&m->has);
     }
+    return view;
 }
 
 /* Any voter that could lead may win the election, so a risk under one of them counts. */
-struct stop_risks stop_risks_find(const struct replication_status *s, const struct cluster_conditions *known,
+struct stop_risks stop_risks_find(const struct replication_status *s, const struct serving_view *known,
                                   const struct member_status *stopped, bool needs_two_zones)
 {
-    struct stop stop = {.s = s, .stopped = stopped, .needs_two_zones = needs_two_zones};
+    struct stop stop = {.s = s, .stopped = stopped, .before = serving_view_of_status(s, known), .needs_two_zones = needs_two_zones};
     unsigned voters = 0, zone_voters = 0, leaders = 0;
-    forecast_conditions(s, known, &stop.before);
     stop.before.members[stopped - s->members].offer.duties =
         stopped->limits.no_clients ? 0 : DUTIES_CLIENTS; /* undrained */
     for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
@@ -184,7 +184,7 @@ struct stop_risks restart_risks_now(const struct services *services, const struc
 {
     struct replication_health h;
     replication_health(services->replication, &h);
-    struct stop_risks risks = stop_risks_find(s, &h.conditions, stopped, h.zones_wanted && !h.zone_degraded);
+    struct stop_risks risks = stop_risks_find(s, &h.serving, stopped, h.zones_wanted && !h.zone_degraded);
     if (is_among(services->only_backends, stopped->id))
         RISK_SET(&risks, STOP_BALANCER,
                  "On some ports, the load balancer can send clients to no other node; see mailctl balancer status");

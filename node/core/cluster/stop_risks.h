@@ -19,10 +19,9 @@ struct stop_risks {
 const struct member_status *stop_member_find(const struct replication_status *s, const char *name);
 /* The input of serving_decide, with one member for each of `s`, in the same order. Their duties follow from their conditions, which
  * are newer than `known` (replication_health). */
-void forecast_conditions(const struct replication_status *s, const struct cluster_conditions *known,
-                         struct cluster_conditions *c_r);
+struct serving_view serving_view_of_status(const struct replication_status *s, const struct serving_view *known);
 /* known: the same. stopped: one of s->members. needs_two_zones: acknowledge.zones is being enforced. */
-struct stop_risks stop_risks_find(const struct replication_status *s, const struct cluster_conditions *known,
+struct stop_risks stop_risks_find(const struct replication_status *s, const struct serving_view *known,
                                   const struct member_status *stopped, bool needs_two_zones);
 /* The same with the rule that is in force, and with the load balancers. Any thread. */
 struct stop_risks stop_risks_now(const struct services *services, const struct replication_status *s,

@@ -35,7 +35,7 @@ static void resolver_test(struct dependencies *d)
 }
 
 /* A silent resolver takes three timeouts to count as down, which is too long to wait for. */
-bool dependency_needs_test(enum test test)
+bool dependency_needs_test(enum node_test test)
 {
     int64_t asked_ms = dns_unanswered_since_ms();
     return test == TEST_FILTER || (test == TEST_RESOLVER && asked_ms && clock_steady_ms() - asked_ms >= LOOKUP_LATE_MS);
@@ -46,7 +46,12 @@ static bool is_resolver_silent(const struct dependencies *d)
     return is_test_unanswered(d) && clock_steady_ms() - d->resolver_asked_ms >= RESOLVER_ANSWER_MS;
 }
 
-void dependency_test(struct dependencies *d, enum test test)
+static enum filter_kind filters_of(enum node_test test)
+{
+    return test == TEST_FILTER ? FILTERS_RSPAMD : test == TEST_MILTER ? FILTERS_MILTERS : FILTERS_SCANNERS;
+}
+
+void dependency_test(struct dependencies *d, enum node_test test)
 {
     bool is_silent;
     if (test == TEST_FILTER && d->config->filter_rspamd &&
@@ -54,10 +59,8 @@ void dependency_test(struct dependencies *d, enum test test)
         d->filter_asked_ms = clock_steady_ms();
     if (test == TEST_RESOLVER)
         resolver_test(d);
-    else if (test == TEST_FILTER || test == TEST_MILTER)
-        checks_filters_probe(d->services->checks, test == TEST_MILTER ? FILTERS_MILTERS : FILTERS_RSPAMD);
-    else if (test == TEST_SCANNER)
-        checks_filters_probe(d->services->checks, FILTERS_SCANNERS);
+    else if (FILTER_TESTS >> test & 1)
+        checks_filters_probe(d->services->checks, filters_of(test));
     else if (test == TEST_DIRECTORY && d->account)
         ldap_service_test(d->services->ldap, d->account);
 }
@@ -71,30 +74,31 @@ static bool lacks_inodes(struct dependencies *d)
     return d->lacks_inodes;
 }
 
-int64_t dependency_result(struct dependencies *d, enum test test, struct fault *fault)
+static int64_t filters_result(const struct dependencies *d, enum node_test test, struct fault *fault)
+{
+    bool is_silent = false;
+    if (!(test == TEST_FILTER ? d->config->filter_rspamd : d->config->filter_milter))
+        return clock_steady_ms();
+    const int64_t worked_ms = checks_filters_answered_ms(d->services->checks, filters_of(test), &is_silent);
+    is_silent |= test == TEST_FILTER && worked_ms < d->filter_asked_ms && clock_steady_ms() - d->filter_asked_ms >= FILTER_ANSWER_MS;
+    if (is_silent && test == TEST_SCANNER) /* the node that sends a delayed message, as from webmail, also scans it */
+        fault_add(fault, DUTIES_WRITE | DUTIES_OUTBOUND,
+                  "a milter that counts as a virus scanner does not work; the log names it. Start or repair it");
+    else if (is_silent)
+        fault_add(fault, DUTIES_WRITE, "%s. Start or repair it, or correct [filter] in maild.conf",
+                  test == TEST_MILTER ? "one of its milters does not work; the log names it" : "its spam filter does not respond");
+    if (test == TEST_FILTER && checks_filter_misses_pattern(d->services->checks))
+        fault_add(fault, DUTIES_WRITE, "its spam filter lets the test pattern GTUBE pass. Check its configuration");
+    return worked_ms;
+}
+
+int64_t dependency_result(struct dependencies *d, enum node_test test, struct fault *fault)
 {
     struct services *s = d->services;
-    bool is_silent = false;
     int64_t worked_ms = clock_steady_ms();
+    if (FILTER_TESTS >> test & 1)
+        return filters_result(d, test, fault);
     switch (test) {
-    case TEST_FILTER:
-    case TEST_MILTER:
-        worked_ms =
-            checks_filters_answered_ms(s->checks, test == TEST_MILTER ? FILTERS_MILTERS : FILTERS_RSPAMD, &is_silent);
-        if (is_silent || (test == TEST_FILTER && worked_ms < d->filter_asked_ms &&
-                          clock_steady_ms() - d->filter_asked_ms >= FILTER_ANSWER_MS))
-            fault_add(fault, DUTIES_WRITE, "%s. Start or repair it, or correct [filter] in maild.conf",
-                      test == TEST_MILTER ? "one of its milters does not work; the log names it"
-                                          : "its spam filter does not respond");
-        if (test == TEST_FILTER && checks_filter_misses_pattern(s->checks))
-            fault_add(fault, DUTIES_WRITE, "its spam filter lets the test pattern GTUBE pass. Check its configuration");
-        break;
-    case TEST_SCANNER: /* the node that sends a delayed message, as from webmail, also scans it */
-        worked_ms = checks_filters_answered_ms(s->checks, FILTERS_SCANNERS, &is_silent);
-        if (is_silent)
-            fault_add(fault, DUTIES_WRITE | DUTIES_OUTBOUND,
-                      "a milter that counts as a virus scanner does not work; the log names it. Start or repair it");
-        break;
     case TEST_RESOLVER:
         worked_ms = d->resolved_ms;
         if (dns_resolvers_are_down() || is_resolver_silent(d))
@@ -124,6 +128,5 @@ int64_t dependency_result(struct dependencies *d, enum test test, struct fault *
 
 void dependencies_close(struct dependencies *d)
 {
-    if (d->dns)
-        dns_free(&d->dns);
+    dns_free(&d->dns);
 }

@@ -9,6 +9,8 @@
 #include "node/operations/readiness/tests.h"
 #include "node/core/runtime/services.h"
 
+constexpr uint32_t FILTER_TESTS = 1U << TEST_FILTER | 1U << TEST_MILTER | 1U << TEST_SCANNER;
+
 struct dependencies {
     struct services *services;
     const struct config *config;
@@ -23,10 +25,10 @@ struct dependencies {
 
 void dependencies_close(struct dependencies *d); /* while the loop still runs */
 /* Whether to test it every few seconds, although no other node asks. */
-bool dependency_needs_test(enum test test);
+bool dependency_needs_test(enum node_test test);
 /* Starts a test, if it is one that needs a request. */
-void dependency_test(struct dependencies *d, enum test test);
+void dependency_test(struct dependencies *d, enum node_test test);
 /* Adds the fault, if any. Returns the steady time at which the dependency last worked, or 0. */
-int64_t dependency_result(struct dependencies *d, enum test test, struct fault *fault);
+int64_t dependency_result(struct dependencies *d, enum node_test test, struct fault *fault);
 
 #endif

@@ -14,7 +14,6 @@ enum { KEYS_NAMED = 3, CAPACITY_FACTOR = 10 };
 
 /* One key on all nodes. */
 struct column {
-    const char *id;
     const struct config_key *key;
     unsigned n, compared;
     const char *values[REPLICATION_MEMBERS_MAX + 1]; /* NULL: the node is not compared */
@@ -46,7 +45,7 @@ static bool are_equal(const struct column *c, unsigned a, unsigned b)
 static bool column_read(const struct node_configs *all, const char *id, bool presence, struct column *c)
 {
     char section[CONFIG_ID_MAX];
-    *c = (struct column){.id = id, .key = config_key_of_id(id, section), .n = all->n};
+    *c = (struct column){.key = config_key_of_id(id, section), .n = all->n};
     for (unsigned i = 0; c->key && i < all->n; i++) {
         const char *value = json_get_string(all->nodes[i].values, id);
         if (presence || c->key->agreement == AGREE_PRESENCE)
@@ -121,13 +120,6 @@ void drift_describe(const struct node_configs *all, struct buf *out)
     keys_describe(all, all->nodes[0].values, 0, difference_judge, out);
 }
 
-bool drift_has_lasted(bool differs, int64_t now_ms, int64_t *since_ms)
-{
-    if (!differs || !*since_ms)
-        *since_ms = differs ? now_ms : 0;
-    return differs && now_ms - *since_ms >= DRIFT_CHANGE_MS;
-}
-
 /* Every listener has a protocol, so that key shows which listeners a node has. */
 static unsigned variation_judge(const struct node_configs *all, const char *id, unsigned node, struct column *c)
 {
@@ -168,7 +160,7 @@ static void certificates_compare(const struct node_configs *all, const struct no
 {
     uint32_t lacking = 0;
     for (unsigned i = 0; i < all->n; i++)
-        lacking |= all->nodes[i].results.passed & node->results.failed[DUTY_READ] & TESTS_OF_NAMES;
+        lacking |= all->nodes[i].offer.passed & node->offer.failed[DUTY_READ] & TESTS_OF_NAMES;
     if (lacking)
         condition_add_for(out, CONDITION_CONFIG_VARIES, node->config->name,
                           "it has no valid TLS certificate for %s, but another node has. Clients get an error if that "
@@ -177,7 +169,7 @@ static void certificates_compare(const struct node_configs *all, const struct no
                                                                 : "a name of the [tls NAME] sections");
 }
 
-/* The bits of test_results.balancers that most nodes have. */
+/* The bits of offer.balancers that most nodes have. */
 static uint64_t common_balancers(const struct node_configs *all)
 {
     uint64_t common = 0;
@@ -185,7 +177,7 @@ static uint64_t common_balancers(const struct node_configs *all)
         unsigned serving = 0, checked = 0;
         for (unsigned i = 0; i < all->n; i++) {
             serving += all->nodes[i].config->clients;
-            checked += all->nodes[i].config->clients && (all->nodes[i].results.balancers & bit);
+            checked += all->nodes[i].config->clients && (all->nodes[i].offer.balancers & bit);
         }
         common |= 2 * checked > serving ? bit : 0;
     }
@@ -213,7 +205,7 @@ static void keys_compare(const struct node_configs *all, json_t *ids, unsigned n
 void drift_notices(const struct node_configs *all, struct conditions *out)
 {
     const uint64_t balancers = common_balancers(all);
-    json_t *ids = json_object();
+    json_auto_t *ids = json_object();
     for (unsigned i = 0; i < all->n; i++)
         json_object_update_missing(ids, all->nodes[i].values);
     for (unsigned i = 0; i < all->n; i++) {
@@ -222,13 +214,12 @@ void drift_notices(const struct node_configs *all, struct conditions *out)
         milters_compare(all, node->config, out);
         certificates_compare(all, node, out);
         condition_add_for(out, node->file_code, node->config->name, "%s", node->file);
-        if (balancers && (node->results.serves & DUTIES_CLIENTS) && !(node->results.balancers & balancers))
+        if (balancers && (node->offer.duties & DUTIES_CLIENTS) && !(node->offer.balancers & balancers))
             condition_add_for(out, CONDITION_NOT_BEHIND_BALANCER, node->config->name,
                               "the load balancer does not check its health, so it probably sends it no clients. "
                               "Compare its configuration with that from mailctl balancer config haproxy, and check the "
                               "firewall and [http] listen on that node");
     }
-    json_decref(ids);
 }
 
 static unsigned long long number_of(const char *value)

@@ -7,19 +7,17 @@
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/readiness/tests.h"
 #include "replication/condition.h"
-#include "replication/replication.h"
 
 /* How long a change of maild.conf may take to reach all nodes. */
 enum { DRIFT_CHANGE_MS = 30 * 60 * 1000 };
 
 struct node_config {
-    uint64_t member; /* 0: this node */
     const struct config *config;
     json_t *values;   /* config_describe */
     const char *file; /* what the node says about a maild.conf that is not in effect, or "" */
     enum condition_code file_code;
-    json_t *sni_names;           /* sni_test.h */
-    struct test_results results; /* all zero unless they are recent */
+    json_t *sni_names;           /* self_test.h */
+    struct offer offer; /* all zero unless it is recent */
 };
 
 /* nodes[0] is this node. */
@@ -34,8 +32,6 @@ struct node_configs {
 
 /* Appends the keys that must be equal, and in which this node differs from another without agreeing with most. */
 void drift_describe(const struct node_configs *all, struct buf *out);
-/* Whether a difference has outlasted a change. *since_ms starts as 0, and belongs to this function. */
-bool drift_has_lasted(bool differs, int64_t now_ms, int64_t *since_ms);
 /* Appends a notice for each node that differs in these keys, or from most in others, has fewer milters or certificates than another, whose
  * file is not in effect, or that the load balancer of most does not check. */
 void drift_notices(const struct node_configs *all, struct conditions *out);

@@ -1,30 +1,28 @@
 #include "node/operations/readiness/readiness.h"
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "io/loop.h"
 #include "node/identity/directory/ldap/service.h"
 #include "node/frontend/listener/capacity.h"
 #include "node/operations/readiness/config_file.h"
 #include "node/operations/readiness/dependencies.h"
 #include "node/operations/readiness/listener_match.h"
-#include "node/operations/readiness/peers.h"
 #include "node/operations/readiness/self_test.h"
 #include "node/operations/readiness/shared_address_0_8.h"
-#include "node/operations/readiness/sni_test.h"
 #include "node/core/runtime/request_counts.h"
 #include "node/core/sandbox/sandbox.h"
-#include "node/core/settings/settings.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/transport/inbound/checks/private_clients.h"
 #include "replication/condition.h"
 #include "replication/health.h"
+#include "replication/report.h"
 
 #include <stdio.h>
 
 enum {
     REQUEST_MS = 5000, /* between tests on request */
     COMPARE_MS = 1000, /* the longest that a start waits for the other nodes' reports */
-    SNI_MS = 10000,
     NOTICES_MS = 2000,
     RETURN_MS = 2000, /* a fault must have been gone for so long */
     /* Messages that choke a filter make it count as silent until the next ping, a second later. */
@@ -41,9 +39,20 @@ struct test_state {
     int64_t request_ms; /* when it may be requested again */
 };
 
+/* A member's PART_CONFIG. JSON: {"values": config_describe, "file": text, "file_code": text, "sni_names": [text]} */
+struct member_config {
+    struct report_part part;
+    json_t *json;
+    struct config *config;
+};
+
 struct readiness {
     struct readiness_host host;
-    struct readiness_peers peers;
+    struct member_config members[REPLICATION_MEMBERS_MAX + 1]; /* the first is this node */
+    struct node_configs all;                                   /* also of members that are down */
+    bool has_changed;                                          /* a configuration has, since they were compared */
+    int64_t change_until_ms;
+    unsigned offering_n; /* members_read, at the last tick */
     struct self_test *self_test;
     struct dependencies dependencies;
     struct config_file file;
@@ -51,16 +60,13 @@ struct readiness {
     int64_t notices_due_ms;
 
     struct buf differences; /* drift_describe */
+    int64_t differs_ms;     /* since when there are any */
     json_t *limits;
-    int64_t differs_ms; /* drift_has_lasted */
     int64_t wait_until_ms;
-    struct fault sni;
-    int64_t sni_ms; /* of its last test; 0: it is due */
 
     struct condition_set has;
     struct test_state tests[TESTS];
     struct test_backoff backoff;
-    struct offers offers;                       /* as replication has them */
     const struct fault *ejected_by[DUTIES];     /* NULL: it has not left the duty, or only because it is slow */
     bool has_logged[DUTIES];                    /* "leaving service" */
     char why_not[DUTIES][FAULT_TEXT_MAX + 100]; /* "": it has not left the duty */
@@ -68,15 +74,64 @@ struct readiness {
 
 /* ---- the configuration ---- */
 
+static bool are_equal_in(const json_t *a, const json_t *b, const char *key)
+{
+    return json_equal(json_object_get(a, key), json_object_get(b, key));
+}
+
+static void config_read(struct readiness *r, struct member_config *m)
+{
+    const struct slice text = bytes_slice(m->part.bytes);
+    json_auto_t *before = m->json;
+    m->json = json_loadb((const char *)text.p, text.n, 0, nullptr);
+    if (before && m->json && !(are_equal_in(before, m->json, "values") && are_equal_in(before, m->json, "sni_names")))
+        r->change_until_ms = m == r->members ? 0 : clock_steady_ms() + DRIFT_CHANGE_MS;
+    config_free(&m->config);
+    m->config = config_from_description(json_object_get(m->json, "values"));
+    if (!m->config->name)
+        config_free(&m->config);
+    r->has_changed = true;
+}
+
+/* Reads the newest reports into r->all. Returns how many other members have recent offers. */
+static unsigned members_read(struct readiness *r)
+{
+    struct replication_health h;
+    replication_health(r->host.services->replication, &h);
+    r->all = (struct node_configs){};
+    unsigned offering_n = 0;
+    for (unsigned i = 0; r->members[0].config && i <= REPLICATION_MEMBERS_MAX; i++) {
+        struct member_config *m = &r->members[i];
+        if (i > 0 && replication_part_update(r->host.services->replication, i - 1, PART_CONFIG, &m->part))
+            config_read(r, m);
+        if (!m->config)
+            continue;
+        const unsigned k = i == 0 ? 0 : serving_member_find(&h.serving, m->part.member);
+        const bool has_offered = k < h.serving.n && h.serving.members[k].has_offered;
+        offering_n += i > 0 && has_offered;
+        r->all.nodes[r->all.n++] =
+            (struct node_config){.config = m->config,
+                                 .values = json_object_get(m->json, "values"),
+                                 .file = json_get_text(m->json, "file"),
+                                 .file_code = condition_code_find(json_get_slice(m->json, "file_code")),
+                                 .sni_names = json_object_get(m->json, "sni_names"),
+                                 .offer = has_offered ? h.serving.members[k].offer : (struct offer){}};
+    }
+    r->all.awaits_change = clock_steady_ms() < r->change_until_ms;
+    return offering_n;
+}
+
 static void config_publish(struct readiness *r)
 {
-    const struct node_config own = {.values = r->file.running,
-                                    .file = r->file.text,
-                                    .file_code = r->file.code,
-                                    .sni_names = sni_names(r->host.tls)};
-    readiness_peers_config_set(&r->peers, &own);
-    json_decref(own.sni_names);
-    r->sni_ms = 0;
+    json_auto_t *json = json_pack("{s:O, s:s, s:s, s:o}", "values", r->file.running, "file", r->file.text, "file_code",
+                                  condition_kinds[r->file.code].code, "sni_names", sni_names(r->host.tls));
+    struct buf text = {};
+    json_append(&text, json, JSON_COMPACT);
+    bytes_unref(&r->members[0].part.bytes);
+    r->members[0].part.bytes = bytes_copy(buf_slice(&text));
+    buf_close(&text);
+    config_read(r, r->members);
+    members_read(r);
 }
 
 static void notices_add(struct readiness *r, struct conditions *out)
@@ -94,18 +149,17 @@ static void notices_add(struct readiness *r, struct conditions *out)
 
 static void configs_compare(struct readiness *r, const struct node_configs *all)
 {
-    r->peers.has_changed = false;
-    r->sni_ms = 0;
+    r->has_changed = false;
+    self_test_repeat(r->self_test, TEST_SNI);
     buf_clear(&r->differences);
     drift_describe(all, &r->differences);
-    json_t *limits = drift_limits(all);
-    if (!json_equal(limits, r->limits)) {
-        struct config *c = config_from_description(limits);
+    json_auto_t *before = r->limits;
+    r->limits = drift_limits(all);
+    if (!json_equal(before, r->limits)) {
+        struct config *c = config_from_description(r->limits);
         r->host.limits_changed(r->host.arg, c);
         config_free(&c);
     }
-    json_decref(r->limits);
-    r->limits = limits;
 }
 
 const char *readiness_reloaded(struct readiness *r, const struct config *fresh, bool has_tls)
@@ -113,27 +167,21 @@ const char *readiness_reloaded(struct readiness *r, const struct config *fresh, 
     config_file_reloaded(&r->file, fresh, has_tls);
     config_publish(r);
     if (r->self_test)
-        self_test_repeat(r->self_test);
+        self_test_repeat(r->self_test, TEST_SESSION);
     return r->file.text;
 }
 
 void readiness_notices(const struct readiness *r, struct conditions *out)
 {
-    drift_notices(&r->peers.all, out);
+    drift_notices(&r->all, out);
 }
 
 void readiness_configs(const struct readiness *r, struct node_configs *all_r)
 {
-    *all_r = r->peers.all;
+    *all_r = r->all;
 }
 
 /* ---- tests ---- */
-
-static bool is_of_self_test(enum test test)
-{
-    return test == TEST_SESSION || test == TEST_CERTIFICATE_DATES || test == TEST_CERTIFICATE_ISSUER ||
-           test == TEST_CERTIFICATE_NAME || test == TEST_CERTIFICATE_TRUST;
-}
 
 static bool has_failed_a_request(void)
 {
@@ -152,18 +200,13 @@ static void capacity_test(const struct readiness *r, const struct node_configs *
         drift_capacity_test(all, "[limits] write_wait_ms", fault);
 }
 
-static bool is_of_filters(enum test test)
-{
-    return test == TEST_FILTER || test == TEST_MILTER || test == TEST_SCANNER;
-}
-
-static unsigned filters_count(const struct config *c, enum test test)
+static unsigned filters_count(const struct config *c, enum node_test test)
 {
     return test == TEST_FILTER ? c->filter_rspamd != NULL : milters_count(c);
 }
 
 /* Most nodes have no more filters than this one. Otherwise it must not draw the mail that the others defer. */
-static bool has_usual_filters(const struct node_configs *all, enum test test)
+static bool has_usual_filters(const struct node_configs *all, enum node_test test)
 {
     const unsigned own = filters_count(all->nodes[0].config, test);
     unsigned serving = 0, without = 0;
@@ -174,69 +217,39 @@ static bool has_usual_filters(const struct node_configs *all, enum test test)
     return 2 * without > serving;
 }
 
-static int64_t sni_result(struct readiness *r, const struct node_configs *all, struct fault *fault)
+/* Adds the fault of a condition with that grade. False if the number is no condition's `grade`. */
+static bool condition_fault_add(struct fault *f, const struct condition_set *has, unsigned grade)
 {
-    if (!r->sni_ms || clock_steady_ms() - r->sni_ms >= SNI_MS) {
-        r->sni_ms = clock_steady_ms();
-        r->sni = (struct fault){0};
-        sni_test(r->host.tls, all, (time_t)(replication_clock_ms(r->host.services->replication) / 1000), &r->sni);
+    bool is_grade = false;
+    for (unsigned i = 0; i < CONDITION_CODES; i++) {
+        const struct condition_kind *k = &condition_kinds[i];
+        is_grade |= k->leaves && k->grade == grade;
+        if (k->leaves && k->grade == grade && condition_set_has(has, (enum condition_code)i))
+            fault_add(f, k->leaves, "it %s", k->says);
     }
-    *fault = r->sni;
-    return r->sni_ms;
-}
-
-static bool lacks_ca_file(const struct node_configs *all)
-{
-    for (unsigned i = 1; !all->nodes[0].config->queue_ca_file && i < all->n; i++)
-        if (all->nodes[i].config->queue_ca_file)
-            return true;
-    return false;
-}
-
-/* Without the others' ca_file, a node cannot judge its certificate. Only mail for routes can then need that CA. */
-static int64_t trust_result(const struct readiness *r, const struct node_configs *all, struct fault *fault)
-{
-    struct store_view *v;
-    const int64_t passed_ms = self_test_result(r->self_test, TEST_CERTIFICATE_TRUST, fault);
-    if (fault->duties && lacks_ca_file(all) && store_view_open(r->host.services->store, &v) == 0) {
-        fault->duties = setting_value(v, SETTING_QUEUE_ROUTES).n > 0 && !all->awaits_change ? DUTIES_OUTBOUND : 0;
-        store_view_close(&v);
-    }
-    return passed_ms;
+    return is_grade;
 }
 
 /* Returns when the test last passed. */
-static int64_t result_read(struct readiness *r, const struct node_configs *all, enum test test, struct fault *fault)
+static int64_t result_read(struct readiness *r, const struct node_configs *all, enum node_test test,
+                           struct fault *fault)
 {
-    if (tests_of_conditions() >> test & 1) {
-        condition_fault_add(fault, &r->has, test);
-        return clock_steady_ms();
-    }
-    if (test == TEST_CERTIFICATE_TRUST)
-        return trust_result(r, all, fault);
-    if (is_of_self_test(test))
-        return self_test_result(r->self_test, test, fault);
-    if (is_of_filters(test)) {
-        const bool has_any =
-            (test == TEST_FILTER ? r->host.config->filter_rspamd : r->host.config->filter_milter) != NULL;
-        const int64_t passed_ms = has_any ? dependency_result(&r->dependencies, test, fault) : clock_steady_ms();
-        return has_usual_filters(all, test) ? passed_ms : 0;
-    }
-    if (test == TEST_SNI)
-        return sni_result(r, all, fault);
-    if (test == TEST_CAPACITY)
+    if (SELF_TESTS >> test & 1)
+        return self_test_result(r->self_test, all, test, fault);
+    if (test == TEST_CAPACITY) {
         capacity_test(r, all, fault);
-    else if (test == TEST_LISTENERS)
+    } else if (test == TEST_LISTENERS) {
         listener_match_test(all, listeners_proxy_watch(r->host.listeners), fault);
-    else
-        return dependency_result(&r->dependencies, test, fault);
+    } else if (!condition_fault_add(fault, &r->has, test)) {
+        const int64_t passed_ms = dependency_result(&r->dependencies, test, fault);
+        return FILTER_TESTS >> test & 1 && !has_usual_filters(all, test) ? 0 : passed_ms;
+    }
     return clock_steady_ms();
 }
 
 static void fault_follow(struct test_state *s, const struct fault *seen, int64_t confirm_ms, int64_t now)
 {
-    s->failing_ms = !seen->duties ? 0 : s->failing_ms ? s->failing_ms : now;
-    if (seen->duties && (s->fault.duties || now - s->failing_ms >= confirm_ms)) {
+    if (has_been_true(&s->failing_ms, seen->duties, now, s->fault.duties ? 0 : confirm_ms)) {
         s->fault = *seen;
         s->failed_ms = now;
     } else if (now - s->failed_ms >= RETURN_MS) {
@@ -244,22 +257,20 @@ static void fault_follow(struct test_state *s, const struct fault *seen, int64_t
     }
 }
 
-static void test_request(struct readiness *r, enum test test, int64_t now)
+static void test_request(struct readiness *r, enum node_test test, int64_t now)
 {
     if (now < r->tests[test].request_ms)
         return;
     r->tests[test].request_ms = now + REQUEST_MS;
-    if (is_of_self_test(test))
-        self_test_repeat(r->self_test);
-    else if (test == TEST_SNI)
-        r->sni_ms = 0;
+    if (SELF_TESTS >> test & 1)
+        self_test_repeat(r->self_test, test);
     else
         dependency_test(&r->dependencies, test);
 }
 
 /* A result from before another node's failure proves nothing: the cause may be one that all nodes share. */
-static void test_run(struct readiness *r, const struct node_configs *all, enum test test, bool is_doubted,
-                     struct test_results *own)
+static void test_run(struct readiness *r, const struct node_configs *all, enum node_test test, bool is_doubted,
+                     struct offer *own)
 {
     const int64_t now = clock_steady_ms();
     struct test_state *s = &r->tests[test];
@@ -270,7 +281,7 @@ static void test_run(struct readiness *r, const struct node_configs *all, enum t
     struct node_configs configs = *all;
     configs.awaits_change &= !s->fault.duties; /* a change elsewhere does not excuse an older fault */
     int64_t passed_ms = result_read(r, &configs, test, &seen);
-    const bool needs_confirmation = is_of_filters(test) && !r->backoff.holds[test].active;
+    const bool needs_confirmation = FILTER_TESTS >> test & 1 && !r->backoff.holds[test].active;
     fault_follow(s, &seen, needs_confirmation ? FILTER_CONFIRM_MS : 0, now);
     bool fails = seen.duties || s->fault.duties;
     bool passes = !fails && passed_ms >= (is_doubted ? s->doubted_ms : now);
@@ -299,11 +310,11 @@ static unsigned duties_configured(const struct config *c)
 }
 
 /* Returns a bit for each test that fails. */
-static uint32_t failing_tests(struct readiness *r, const struct test_results *own, unsigned peers_serve)
+static uint32_t failing_tests(struct readiness *r, const struct offer *own, unsigned peers_serve)
 {
     struct fault seen = {0};
     uint32_t failing = 0;
-    if ((own->serves & DUTIES_CLIENTS) == 1U << DUTY_READ && (peers_serve & DUTIES_WRITE))
+    if ((own->duties & DUTIES_CLIENTS) == 1U << DUTY_READ && (peers_serve & DUTIES_WRITE))
         fault_add(&seen, DUTIES_WRITE, "it could not store new mail. Check its disk and its memory");
     fault_follow(&r->tests[TEST_SPACE], &seen, SPACE_CONFIRM_MS, clock_steady_ms());
     for (unsigned test = 0; test < TESTS; test++)
@@ -335,25 +346,18 @@ static void duty_follow(struct readiness *r, enum duty d, uint32_t reasons, uint
     r->ejected_by[d] = fault;
 }
 
-/* Completes this node's results, tells them, and follows the decision for the duties that it is configured for. */
-static void decide(struct readiness *r, struct test_results *own, uint32_t failing, uint32_t peers_fail)
+/* Completes this node's offer, reports it, and follows the decision for the duties that it is configured for. */
+static void decide(struct readiness *r, struct offer *own, uint32_t failing, uint32_t peers_fail)
 {
-    const struct node_configs *all = &r->peers.all;
     const unsigned offered = duties_configured(r->host.config);
     struct replication *replication = r->host.services->replication;
     struct replication_health h;
-    replication_health(replication, &h);
     const uint32_t relapsed = test_backoff_apply(&r->backoff, failing, peers_fail, clock_steady_ms(), own);
-    readiness_peers_tell(&r->peers, replication, own);
-    struct offers offers = {.n = all->n};
-    for (unsigned i = 0; i < all->n; i++)
-        offers.list[i] = test_results_offer(&all->nodes[i].results, all->nodes[i].member);
-    tests_mark_inconclusive(&offers, all->is_balanced);
-    if (memcmp(offers.list, r->offers.list, sizeof offers.list) != 0)
-        replication_offers_set(replication, &offers);
-    r->offers = offers;
-    serving_offers_apply(&h.conditions, &offers);
-    const struct serving_decision decision = serving_decide(&h.conditions, 0);
+    r->all.nodes[0].offer = *own;
+    replication_part_set(replication, PART_CONFIG, bytes_slice(r->members[0].part.bytes));
+    replication_offer_set(replication, own, r->all.is_balanced);
+    replication_health(replication, &h);
+    const struct serving_decision decision = serving_decide(&h.serving, 0);
     test_backoff_note(&r->backoff, failing, &decision);
     for (unsigned d = 0; d < DUTIES; d++)
         duty_follow(r, d, offered >> d & 1 ? decision.reasons[d] : 0, relapsed, h.cause);
@@ -364,7 +368,7 @@ static void problems_add(struct readiness *r, struct conditions *out)
 {
     const char *const duties[DUTIES] = {r->why_not[DUTY_WRITE][0] ? "all clients" : "logins", "new mail",
                                         "outbound mail"};
-    static const enum test unreported[] = {TEST_LISTENERS, TEST_SESSION, TEST_INODES};
+    static const enum node_test unreported[] = {TEST_LISTENERS, TEST_SESSION, TEST_INODES};
     unsigned d = 0;
     while (d < DUTIES && !r->ejected_by[d])
         d++;
@@ -378,7 +382,7 @@ static void problems_add(struct readiness *r, struct conditions *out)
     if (r->tests[TEST_SCANNER].fault.duties && r->host.config->clients && !r->why_not[DUTY_WRITE][0])
         condition_add(out, CONDITION_NO_NODE_SCANS,
                       "it defers mail for lack of a virus scanner, and no other node takes over");
-    if (drift_has_lasted(buf_len(&r->differences) > 0, clock_steady_ms(), &r->differs_ms))
+    if (has_been_true(&r->differs_ms, buf_len(&r->differences) > 0, clock_steady_ms(), DRIFT_CHANGE_MS))
         condition_add(out, CONDITION_CONFIG_DIFFERS,
                       "its maild.conf differs in keys that must be equal on all nodes: %.*s",
                       (int)buf_len(&r->differences), (const char *)buf_slice(&r->differences).p);
@@ -387,34 +391,34 @@ static void problems_add(struct readiness *r, struct conditions *out)
 void readiness_tick(struct readiness *r, unsigned serves, const struct condition_set *has, struct conditions *problems)
 {
     const struct config *c = r->host.config;
-    struct node_configs *all = &r->peers.all;
+    struct node_configs *all = &r->all;
     struct balancer_list checkers;
     proxy_watch_balancers(listeners_proxy_watch(r->host.listeners), &checkers);
-    struct test_results own = {.serves = serves & duties_configured(c),
-                               .balancers = balancers_hash(&checkers),
-                               .account = ldap_service_failing_account(r->host.services->ldap),
-                               .holds_address = shared_address_is_held(c)};
+    struct offer own = {.duties = serves & duties_configured(c),
+                        .balancers = balancers_hash(&checkers),
+                        .account = ldap_service_failing_account(r->host.services->ldap),
+                        .holds_address = shared_address_is_held(c)};
     r->has = *has;
     if (config_file_poll(&r->file))
         config_publish(r);
     notices_add(r, problems);
-    readiness_peers_refresh(&r->peers, r->host.services->replication);
+    r->offering_n = members_read(r);
     if (all->n == 0)
         return;
-    if (r->peers.has_changed)
+    if (r->has_changed)
         configs_compare(r, all);
     all->is_balanced = drift_is_balanced(all, &checkers);
 
     uint32_t doubted = 0, peers_serve = 0;
     for (unsigned i = 1; i < all->n; i++) {
-        const struct test_results *peer = &all->nodes[i].results;
+        const struct offer *peer = &all->nodes[i].offer;
         doubted |= peer->failed[DUTY_READ] | peer->failed[DUTY_WRITE] | peer->failed[DUTY_OUTBOUND];
-        peers_serve |= peer->serves;
+        peers_serve |= peer->duties;
         r->dependencies.account = peer->account ? peer->account : r->dependencies.account;
     }
-    self_test_tick(r->self_test, all, all->n > 1 && !listeners_are_full(r->host.listeners) ? own.serves : 0);
+    self_test_tick(r->self_test, all, all->n > 1 && !listeners_are_full(r->host.listeners) ? own.duties : 0);
     for (unsigned test = TEST_PARSER; GRADE_TESTS >> test; test++)
-        test_run(r, all, (enum test)test, doubted >> test & 1, &own);
+        test_run(r, all, (enum node_test)test, doubted >> test & 1, &own);
     decide(r, &own, failing_tests(r, &own, peers_serve), doubted);
     problems_add(r, problems);
 }
@@ -423,7 +427,7 @@ bool readiness_has_compared(struct readiness *r, unsigned voters_reachable)
 {
     if (!r->wait_until_ms)
         r->wait_until_ms = clock_steady_ms() + COMPARE_MS;
-    return r->peers.fresh_n + 1 >= voters_reachable || clock_steady_ms() >= r->wait_until_ms;
+    return r->offering_n + 1 >= voters_reachable || clock_steady_ms() >= r->wait_until_ms;
 }
 
 const char *readiness_why_not(const struct readiness *r, enum duty d)
@@ -437,7 +441,7 @@ struct readiness *readiness_new(const struct readiness_host *host)
 {
     struct readiness *r = mem_zalloc(sizeof *r);
     r->host = *host;
-    r->self_test = self_test_new(host->services, host->config, &host->loop->uv);
+    r->self_test = self_test_new(host->services, host->config, host->tls, &host->loop->uv);
     r->dependencies =
         (struct dependencies){.services = host->services, .config = host->config, .loop = &host->loop->uv};
     config_file_init(&r->file, host->config);
@@ -456,7 +460,11 @@ void readiness_free(struct readiness **r)
 {
     if (!*r)
         return;
-    readiness_peers_close(&(*r)->peers);
+    for (struct member_config *m = (*r)->members; m <= (*r)->members + REPLICATION_MEMBERS_MAX; m++) {
+        bytes_unref(&m->part.bytes);
+        json_decref(m->json);
+        config_free(&m->config);
+    }
     config_file_close(&(*r)->file);
     buf_close(&(*r)->differences);
     json_decref((*r)->limits);

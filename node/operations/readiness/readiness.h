@@ -2,9 +2,9 @@
  * does worse than another node (replication/serving.h). It keeps voting and replicating. Main thread.
  *
  *   self_test ───────┐                       ┌──► /readyz, /readyz/read, the queue
- *   dependencies ────┼──► faults ──► tests.h ┤
+ *   dependencies ────┼──► faults ──► serving ┤
  *   listener_match ──┤      ▲           ▲    └──► problems and notices
- *   drift ───────────┘      └── peers ──┘ */
+ *   drift ───────────┘      └─ reports ─┘ */
 #ifndef NODE_READINESS_READINESS_H
 #define NODE_READINESS_READINESS_H
 

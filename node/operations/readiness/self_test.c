@@ -21,7 +21,7 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
-enum { TURN_MS = 5000, RETRY_MS = 1000, FAILURES_MIN = 2, TIMEOUT_MS = 5000, LINGER_MS = 100 };
+enum { TURN_MS = 5000, RETRY_MS = 1000, FAILURES_MIN = 2, TIMEOUT_MS = 5000, LINGER_MS = 100, SNI_MS = 10000 };
 
 /* One client session with a listener: greeting, TLS, login and a delivery, as far as the protocol has them. The listener neither logs
  * nor counts it. libcurl, which the probe uses, lacks ManageSieve and LMTP, and would need a thread. */
@@ -52,6 +52,7 @@ struct self_test {
     struct services *services;
     const struct config *config;
     uv_loop_t *loop;
+    struct tls *certificates;
     SSL_CTX *tls; /* made at its first use */
     struct dialog dialog;
     bool checks_name, accepts_hostname, can_write;
@@ -60,6 +61,8 @@ struct self_test {
     struct listener_result listeners[CONFIG_LISTENERS_MAX];
     uint32_t certificate_seen, certificate_failed; /* bits of tests: in the last handshake, and in the last two */
     int64_t certificate_ms;
+    struct fault sni;
+    int64_t sni_ms; /* of its last test; 0: it is due */
 };
 
 /* ---- the dialog ---- */
@@ -280,6 +283,78 @@ static uint32_t certificate_judge(const struct self_test *t, STACK_OF(X509) * ch
     return failed;
 }
 
+/* ---- the certificates of the [tls NAME] sections, which only clients that ask for their names (SNI) see ---- */
+
+struct name_list {
+    json_t *names;
+    unsigned seen;
+};
+
+/* The first certificate is the default, which the sessions of the self-test see. */
+static void name_add(void *arg, const struct tls_shown *s)
+{
+    struct name_list *list = arg;
+    size_t n = strcspn(s->names, ", ");
+    if (list->seen++ > 0 && s->file && memchr(s->names, '.', n))
+        json_array_append_new(list->names, json_stringn(s->names, n));
+}
+
+json_t *sni_names(struct tls *tls)
+{
+    struct name_list list = {json_array(), 0};
+    tls_each(tls, name_add, &list);
+    return list.names;
+}
+
+static bool names_have(const json_t *names, const json_t *name)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (json_equal(json_array_get(names, i), name))
+            return true;
+    return false;
+}
+
+/* Each name counts for the first node that has it. */
+static bool is_common(const struct node_configs *all, unsigned node, const json_t *name)
+{
+    unsigned serving = 0, having = 0;
+    for (unsigned i = 0; i < all->n; i++) {
+        bool has = all->nodes[i].config->clients && names_have(all->nodes[i].sni_names, name);
+        if (has && i < node)
+            return false;
+        serving += all->nodes[i].config->clients;
+        having += has;
+    }
+    return 2 * having > serving;
+}
+
+static bool is_served(struct tls *tls, const char *name, time_t now, bool may_be_missing)
+{
+    struct buf chain = {0};
+    bool matches = tls_chain_write(tls, name, &chain);
+    const unsigned char *der = buf_slice(&chain).p;
+    X509 *own = matches ? d2i_X509(NULL, &der, (long)buf_len(&chain)) : NULL;
+    bool is_valid =
+        own && X509_cmp_time(X509_get0_notAfter(own), &now) > 0 && X509_cmp_time(X509_get0_notBefore(own), &now) < 0;
+    X509_free(own);
+    ERR_clear_error();
+    buf_close(&chain);
+    return is_valid || (!matches && may_be_missing);
+}
+
+static void sni_test(struct tls *tls, const struct node_configs *all, time_t now, struct fault *fault)
+{
+    for (unsigned i = 0; all->nodes[0].config->clients && i < all->n; i++)
+        for (size_t k = 0; k < json_array_size(all->nodes[i].sni_names); k++) {
+            const json_t *name = json_array_get(all->nodes[i].sni_names, k);
+            if (json_is_string(name) && is_common(all, i, name) &&
+                !is_served(tls, json_string_value(name), now, all->awaits_change))
+                fault_add(fault, DUTIES_CLIENTS,
+                          "it has no valid TLS certificate for a name that most nodes have one for. Compare the [tls "
+                          "NAME] sections of maild.conf and their files, and run systemctl reload maild");
+        }
+}
+
 /* ---- sessions ---- */
 
 static void session_start(struct self_test *t, const struct node_configs *all, unsigned listener)
@@ -374,9 +449,11 @@ void self_test_tick(struct self_test *t, const struct node_configs *all, unsigne
         schedule(t, all);
 }
 
-void self_test_repeat(struct self_test *t)
+void self_test_repeat(struct self_test *t, enum node_test test)
 {
-    for (unsigned i = 0; i < t->config->listener_n; i++)
+    if (test == TEST_SNI)
+        t->sni_ms = 0;
+    for (unsigned i = 0; test != TEST_SNI && i < t->config->listener_n; i++)
         t->listeners[i].is_wanted = true;
 }
 
@@ -397,7 +474,32 @@ static int64_t sessions_result(const struct self_test *t, struct fault *fault)
     return t->config->listener_n ? oldest : 0;
 }
 
-int64_t self_test_result(const struct self_test *t, enum test test, struct fault *fault)
+static int64_t sni_result(struct self_test *t, const struct node_configs *all, struct fault *fault)
+{
+    if (!t->sni_ms || clock_steady_ms() - t->sni_ms >= SNI_MS) {
+        t->sni_ms = clock_steady_ms();
+        t->sni = (struct fault){};
+        sni_test(t->certificates, all, (time_t)(replication_clock_ms(t->services->replication) / 1000), &t->sni);
+    }
+    *fault = t->sni;
+    return t->sni_ms;
+}
+
+/* Without the others' ca_file, a node cannot judge its certificate. Only mail for routes can then need that CA. */
+static unsigned untrusted_duties(const struct self_test *t, const struct node_configs *all)
+{
+    struct store_view *v;
+    bool lacks_ca_file = false;
+    for (unsigned i = 1; i < all->n; i++)
+        lacks_ca_file |= all->nodes[i].config->queue_ca_file && !all->nodes[0].config->queue_ca_file;
+    if (!lacks_ca_file || store_view_open(t->services->store, &v) != 0)
+        return DUTIES_ALL; /* without the CA, it cannot verify other servers either */
+    const bool has_routes = setting_value(v, SETTING_QUEUE_ROUTES).n > 0;
+    store_view_close(&v);
+    return has_routes && !all->awaits_change ? DUTIES_OUTBOUND : 0;
+}
+
+int64_t self_test_result(struct self_test *t, const struct node_configs *all, enum node_test test, struct fault *fault)
 {
     static const char *const defects[TESTS] = {[TEST_CERTIFICATE_DATES] = "has expired or is not valid yet",
                                                [TEST_CERTIFICATE_ISSUER] = "is self-signed",
@@ -405,9 +507,11 @@ int64_t self_test_result(const struct self_test *t, enum test test, struct fault
                                                    "is not for the name in the setting clients.server"};
     if (test == TEST_SESSION)
         return sessions_result(t, fault);
+    if (test == TEST_SNI)
+        return sni_result(t, all, fault);
     bool fails = (t->certificate_failed & 1U << test) != 0;
-    if (fails && test == TEST_CERTIFICATE_TRUST) /* without the CA, it cannot verify other servers either */
-        fault_add(fault, DUTIES_CLIENTS | DUTIES_OUTBOUND,
+    if (fails && test == TEST_CERTIFICATE_TRUST)
+        fault_add(fault, untrusted_duties(t, all),
                   "it cannot verify its own TLS certificate. Compare the certificate's chain, [queue] ca_file and the "
                   "system's CAs with those of the other nodes");
     else if (fails)
@@ -417,11 +521,11 @@ int64_t self_test_result(const struct self_test *t, enum test test, struct fault
     return t->certificate_seen & 1U << test ? 0 : t->certificate_ms;
 }
 
-struct self_test *self_test_new(struct services *s, const struct config *c, uv_loop_t *loop)
+struct self_test *self_test_new(struct services *s, const struct config *c, struct tls *tls, uv_loop_t *loop)
 {
     struct self_test *t = mem_alloc(sizeof *t);
-    *t = (struct self_test){.services = s, .config = c, .loop = loop};
-    self_test_repeat(t);
+    *t = (struct self_test){.services = s, .config = c, .loop = loop, .certificates = tls};
+    self_test_repeat(t, TEST_SESSION);
     return t;
 }
 

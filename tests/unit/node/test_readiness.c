@@ -23,23 +23,20 @@ enum { NODES = 3 };
 
 /* ---- the rule ---- */
 
-static struct test_results results(uint32_t failed, uint32_t passed, uint64_t balancers)
+static struct offer results(uint32_t failed, uint32_t passed, uint64_t balancers)
 {
-    return (struct test_results){DUTIES_CLIENTS, {failed, failed, 0}, passed, false, balancers, 0};
+    return (struct offer){DUTIES_CLIENTS, {failed, failed, 0}, passed, false, balancers, 0};
 }
 
-static struct serving_decision decision(const struct test_results *own, const struct test_results *peers, unsigned n)
+static struct serving_decision decision(const struct offer *own, const struct offer *peers, unsigned n)
 {
-    struct offers offers = {0};
-    struct cluster_conditions c = {0};
-    for (; offers.n <= n; offers.n++)
-        offers.list[offers.n] = test_results_offer(offers.n ? &peers[offers.n - 1] : own, offers.n);
-    tests_mark_inconclusive(&offers, true);
-    serving_offers_apply(&c, &offers);
+    struct serving_view c = {.n = n + 1, .is_balanced = true};
+    for (unsigned i = 0; i <= n; i++)
+        c.members[i].offer = i ? peers[i - 1] : *own;
     return serving_decide(&c, 0);
 }
 
-static int test_that_ejects(const struct test_results *own, const struct test_results *peers, unsigned n, enum duty d)
+static int test_that_ejects(const struct offer *own, const struct offer *peers, unsigned n, enum duty d)
 {
     const uint32_t reasons = decision(own, peers, n).reasons[d];
     return reasons ? TESTS - 1 - __builtin_clz(reasons) : 0;
@@ -47,21 +44,21 @@ static int test_that_ejects(const struct test_results *own, const struct test_re
 
 static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
 {
-    const struct test_results own = results(BIT(FILTER), 0, 1);
-    struct test_results peers[2] = {results(0, 0, 1), results(BIT(FILTER), 0, 1)};
+    const struct offer own = results(BIT(FILTER), 0, 1);
+    struct offer peers[2] = {results(0, 0, 1), results(BIT(FILTER), 0, 1)};
     (void)state;
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
     peers[0].passed = BIT(FILTER);
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), TEST_FILTER);
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_OUTBOUND), 0);
-    peers[0].serves = 0; /* it drains */
+    peers[0].duties = 0; /* it drains */
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
     peers[0] = results(0, BIT(FILTER), 0); /* the balancer does not know it */
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
     peers[0] = results(BIT(LISTENERS), BIT(FILTER), 1); /* it is worse */
     assert_int_equal(test_that_ejects(&own, peers, 2, DUTY_WRITE), 0);
 
-    const struct test_results untrusted = results(BIT(CERTIFICATE_TRUST), 0, 1);
+    const struct offer untrusted = results(BIT(CERTIFICATE_TRUST), 0, 1);
     peers[0] = results(0, BIT(CERTIFICATE_TRUST), 1); /* the first node to get ca_file */
     peers[1] = untrusted;
     assert_int_equal(test_that_ejects(&untrusted, peers, 2, DUTY_READ), 0);
@@ -69,15 +66,21 @@ static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
     assert_int_equal(test_that_ejects(&untrusted, peers, 2, DUTY_READ), TEST_CERTIFICATE_TRUST);
 
     const uint32_t generated = BIT(CERTIFICATE_TRUST) | BIT(CERTIFICATE_ISSUER) | BIT(CERTIFICATE_NAME);
-    const struct test_results self_signed = results(generated, 0, 1);
+    const struct offer self_signed = results(generated, 0, 1);
     peers[0] = results(0, generated, 1); /* the first node to get a certificate */
     peers[1] = self_signed;
     assert_int_equal(test_that_ejects(&self_signed, peers, 2, DUTY_READ), 0);
     peers[1] = peers[0];
     assert_int_equal(test_that_ejects(&self_signed, peers, 2, DUTY_READ), TEST_CERTIFICATE_ISSUER);
 
+    /* Without a load balancer, a missing name may lead only to other nodes. */
+    struct serving_view view = {.n = 2, .members = {{.offer = results(BIT(SNI), 0, 0)}, {.offer = results(0, BIT(SNI), 0)}}};
+    assert_int_equal(serving_decide(&view, 0).duties, DUTIES_CLIENTS);
+    view.is_balanced = true;
+    assert_int_equal(serving_decide(&view, 0).duties, 0);
+
     /* A further failure, which the peer has yet to test, does not bring the node back. */
-    const struct test_results failing_more = results(BIT(FILTER) | BIT(SESSION), 0, 1);
+    const struct offer failing_more = results(BIT(FILTER) | BIT(SESSION), 0, 1);
     peers[0] = results(0, BIT(FILTER), 1);
     assert_int_equal(test_that_ejects(&failing_more, peers, 2, DUTY_WRITE), TEST_FILTER);
 }
@@ -103,9 +106,9 @@ static void a_relapse_keeps_a_node_out_while_a_peer_is_better(void **state)
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
         for (int k = 0; k < steps[i].seconds; k++) {
             const bool is_held = backoff.out_for[DUTY_WRITE] && k == 0; /* the peer has yet to repeat the test */
-            const struct test_results peer = results(steps[i].peer, is_held ? 0 : ~steps[i].peer, 1);
-            struct test_results own = results(steps[i].own & GRADE_TESTS, 0, 1);
-            own.serves = steps[i].own & BIT(SPACE) ? 1U << DUTY_READ : DUTIES_CLIENTS;
+            const struct offer peer = results(steps[i].peer, is_held ? 0 : ~steps[i].peer, 1);
+            struct offer own = results(steps[i].own & GRADE_TESTS, 0, 1);
+            own.duties = steps[i].own & BIT(SPACE) ? 1U << DUTY_READ : DUTIES_CLIENTS;
             test_backoff_apply(&backoff, steps[i].own, steps[i].peer, now_ms += 1000, &own);
             const struct serving_decision s = decision(&own, &peer, 1);
             test_backoff_note(&backoff, steps[i].own, &s);
@@ -300,11 +303,11 @@ static void a_change_under_way_is_a_notice(void **state)
     assert_int_equal(notices.n, 1);
     assert_says(notices.list[0].detail, "self_service is no (yes on n3)");
 
-    assert_false(drift_has_lasted(true, 5, &since_ms));
-    assert_false(drift_has_lasted(true, 4 + DRIFT_CHANGE_MS, &since_ms));
-    assert_true(drift_has_lasted(true, 5 + DRIFT_CHANGE_MS, &since_ms));
-    assert_false(drift_has_lasted(false, 6 + DRIFT_CHANGE_MS, &since_ms));
-    assert_false(drift_has_lasted(true, 7 + DRIFT_CHANGE_MS, &since_ms)); /* the next change */
+    assert_false(has_been_true(&since_ms, true, 5, DRIFT_CHANGE_MS));
+    assert_false(has_been_true(&since_ms, true, 4 + DRIFT_CHANGE_MS, DRIFT_CHANGE_MS));
+    assert_true(has_been_true(&since_ms, true, 5 + DRIFT_CHANGE_MS, DRIFT_CHANGE_MS));
+    assert_false(has_been_true(&since_ms, false, 6 + DRIFT_CHANGE_MS, DRIFT_CHANGE_MS));
+    assert_false(has_been_true(&since_ms, true, 7 + DRIFT_CHANGE_MS, DRIFT_CHANGE_MS)); /* the next change */
     conditions_close(&notices);
     proxy_watch_free(&watch);
     fixture_close(&f);
@@ -317,10 +320,10 @@ static void a_missing_name_is_a_notice(void **state)
     (void)state;
     fixture_open(&f, (const char *const[]){IMAPS, IMAPS, IMAPS});
     for (unsigned i = 0; i < NODES; i++)
-        f.all.nodes[i].results = results(BIT(CERTIFICATE_NAME), 0, 0);
+        f.all.nodes[i].offer = results(BIT(CERTIFICATE_NAME), 0, 0);
     drift_notices(&f.all, &notices);
     assert_int_equal(notices.n, 0);
-    f.all.nodes[0].results = f.all.nodes[1].results = results(0, BIT(CERTIFICATE_NAME), 0);
+    f.all.nodes[0].offer = f.all.nodes[1].offer = results(0, BIT(CERTIFICATE_NAME), 0);
     drift_notices(&f.all, &notices);
     assert_int_equal(notices.n, 1);
     assert_says(notices.list[0].detail, "no valid TLS certificate for the name in clients.server");
@@ -365,7 +368,7 @@ static void a_node_that_the_balancer_leaves_out_is_named(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct conditions notices = {};
         for (unsigned k = 0; k < NODES; k++)
-            f.all.nodes[k].results = results(0, 0, rows[i].balancers[k]);
+            f.all.nodes[k].offer = results(0, 0, rows[i].balancers[k]);
         drift_notices(&f.all, &notices);
         assert_int_equal(notices.n, rows[i].notices);
         if (rows[i].notices)

@@ -30,9 +30,9 @@ struct node {
         .zone = ""                                                                                                     \
     }
 
-static void status_fill(struct replication_status *s, struct cluster_conditions *known, const struct node *nodes)
+static void status_fill(struct replication_status *s, struct serving_view *known, const struct node *nodes)
 {
-    *known = (struct cluster_conditions){.n = NODES_MAX};
+    *known = (struct serving_view){.n = NODES_MAX};
     for (s->n = 0; s->n < NODES_MAX && nodes[s->n].zone; s->n++) {
         const struct node *n = &nodes[s->n];
         struct member_status *m = &s->members[s->n];
@@ -48,7 +48,7 @@ static void status_fill(struct replication_status *s, struct cluster_conditions 
         for (unsigned i = 0; i < NODES_MAX && !n->is_0_8; i++)
             if (i != s->n && !(n->cut >> i & 1))
                 m->links.to[m->links.n++] = i + 1;
-        known->members[s->n].offer = (struct offer){m->id, .failed = {0, n->failed}, .passed = ~n->failed};
+        known->members[s->n] = (struct serving_member){.id = m->id, .offer = {.failed = {0, n->failed}, .passed = ~n->failed}};
         (void)snprintf(m->name, sizeof m->name, "n%u", s->n + 1);
         (void)snprintf(m->zone, sizeof m->zone, "%s", n->zone);
         (void)snprintf(m->state, sizeof m->state, "%s", n->state ? n->state : "ok");
@@ -121,7 +121,7 @@ static void risks_of_stopping_the_first(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char found[STOP_RISKS + 1] = "";
-        struct cluster_conditions known;
+        struct serving_view known;
         status_fill(&s, &known, cases[i].nodes);
         const struct stop_risks risks = stop_risks_find(&s, &known, stop_member_find(&s, "n1"), cases[i].two_zones);
         for (unsigned k = 0; k < STOP_RISKS; k++)
@@ -173,7 +173,7 @@ static bool model_has_quorum(const struct node *nodes, unsigned n)
 static bool model_check(const struct node *nodes, unsigned n)
 {
     static struct replication_status s;
-    struct cluster_conditions known;
+    struct serving_view known;
     status_fill(&s, &known, nodes);
     const struct stop_risks risks = stop_risks_find(&s, &known, &s.members[0], false);
     const bool has_quorum = model_has_quorum(nodes, n);
@@ -235,7 +235,7 @@ static void quorums_are_counted(void **)
 static void a_broken_link_is_named_and_not_accepted(void **)
 {
     static struct replication_status s;
-    struct cluster_conditions known;
+    struct serving_view known;
     status_fill(&s, &known, (struct node[NODES_MAX]){OK, {"", .cut = 1 << 2}, OK});
     const struct stop_risks risks = stop_risks_find(&s, &known, &s.members[0], false);
     assert_non_null(strstr(risks.texts[STOP_QUORUM], "; n2 and n3 have no link"));

@@ -83,7 +83,7 @@ static void survives_a_round_trip(void **)
     assert_true(r.status.limits.known);
     assert_false(r.status.links.is_unreported);
     assert_int_equal(r.conditions.list[0].code, CONDITION_SLOW_DISK);
-    assert_null(r.parts[PART_TESTS].p);
+    assert_null(r.parts[PART_OFFER].p);
     expect_encoding(&r, BYTES(golden));
 }
 
@@ -124,7 +124,7 @@ static void accepts_what_a_later_release_adds(void **)
     assert_int_equal(member_report_read(BYTES(later), 0, &r), 0);
     assert_int_equal(r.conditions.list[0].code, CONDITION_UNKNOWN);
     assert_string_equal(r.conditions.list[0].code_text, "new");
-    assert_true(slice_eq(r.parts[PART_TESTS], SLICE_LITERAL("t")));
+    assert_true(slice_eq(r.parts[PART_OFFER], SLICE_LITERAL("t")));
     conditions_close(&r.conditions);
 }
 
@@ -233,10 +233,28 @@ static void keeps_the_gravest_within_the_limits_of_0_8(void **)
     buf_close(&b);
 }
 
+/* These are also the bytes of 0.8.0's test results, which append a checksum. */
+static void an_offer_is_eight_numbers(void **)
+{
+    const struct offer offer = {
+        .duties = 7, .failed = {2, 3, 4}, .passed = 5, .holds_address = true, .balancers = 6, .account = 8};
+    const uint8_t bytes[72] = {7, [8] = 2, [16] = 3, [24] = 4, [32] = 5, [40] = 1, [48] = 6, [56] = 8, [64] = 9};
+    const struct offer read = offer_read(slice_make(bytes, sizeof bytes));
+    struct buf out = {};
+    offer_write(&offer, &out);
+    offer_write(&read, &out);
+    assert_int_equal(buf_len(&out), 128);
+    assert_memory_equal(buf_slice(&out).p, bytes, 64);
+    assert_memory_equal(buf_slice(&out).p + 64, bytes, 64);
+    assert_int_equal(offer_read(slice_make(bytes, 63)).duties, 0);
+    buf_close(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(is_written_as_the_golden_bytes),
                                        cmocka_unit_test(survives_a_round_trip),
+                                       cmocka_unit_test(an_offer_is_eight_numbers),
                                        cmocka_unit_test(is_rejected_if_cut_short),
                                        cmocka_unit_test(is_rejected_with_impossible_counts),
                                        cmocka_unit_test(accepts_what_a_later_release_adds),

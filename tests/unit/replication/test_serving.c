@@ -31,24 +31,24 @@ static const struct kind {
     [SILENT] = {.declines_lead = true},
 };
 
-static struct member_conditions member(unsigned kind)
+static struct serving_member member(unsigned kind)
 {
     const struct kind *k = &kinds[kind];
     const struct offer offer = {.duties = k->duties, .failed = {k->read, k->write}, .passed = ~k->write};
-    return (struct member_conditions){offer, k->speed, k->disk, true, !k->speed && kind != SILENT, k->declines_lead};
+    return (struct serving_member){offer, k->speed, k->disk, true, !k->speed && kind != SILENT, .declines_lead = k->declines_lead};
 }
 
-static uint32_t grade(const struct member_conditions *m, unsigned d)
+static uint32_t grade(const struct serving_member *m, unsigned d)
 {
     return m->offer.duties >> d & 1 ? m->offer.failed[d] | m->speed : UINT32_MAX;
 }
 
 /* Whichever of its peers it has not heard from. */
-static unsigned duties_in_any_view(const struct cluster_conditions *c, unsigned own)
+static unsigned duties_in_any_view(const struct serving_view *c, unsigned own)
 {
     unsigned duties = DUTIES_ALL;
     for (unsigned silent = 0; silent < 1U << c->n; silent++) {
-        struct cluster_conditions view = *c;
+        struct serving_view view = *c;
         for (unsigned i = 0; i < c->n; i++)
             view.members[i] = i != own && (silent >> i & 1) ? member(SILENT) : c->members[i];
         duties &= serving_decide(&view, own).duties;
@@ -57,10 +57,10 @@ static unsigned duties_in_any_view(const struct cluster_conditions *c, unsigned 
 }
 
 /* Any of the others may still see what `changed` was before. That leaves a gap only where it has become worse. */
-static void outdated_views_check(const struct cluster_conditions *c, unsigned changed, unsigned possible)
+static void outdated_views_check(const struct serving_view *c, unsigned changed, unsigned possible)
 {
     for (unsigned kind = 0; kind < KINDS; kind++) {
-        struct cluster_conditions old = *c;
+        struct serving_view old = *c;
         unsigned offered = 0;
         old.members[changed] = member(kind);
         for (unsigned i = 0; i < c->n; i++)
@@ -71,7 +71,7 @@ static void outdated_views_check(const struct cluster_conditions *c, unsigned ch
     }
 }
 
-static void cluster_check(const struct cluster_conditions *c)
+static void cluster_check(const struct serving_view *c)
 {
     unsigned possible = 0, certain = 0;
     uint32_t best[DUTIES] = {UINT32_MAX, UINT32_MAX, UINT32_MAX};
@@ -101,7 +101,7 @@ static void the_best_nodes_serve_in_every_cluster(void **state)
     (void)state;
     for (unsigned n = 3, combinations = KINDS * KINDS * KINDS; n <= 5; n++, combinations *= KINDS)
         for (unsigned number = 0; number < combinations; number++) {
-            struct cluster_conditions c = {.voters = n};
+            struct serving_view c = {.voters = n};
             for (unsigned rest = number, last = 0; c.n < n && rest % KINDS >= last; rest /= KINDS) {
                 last = rest % KINDS;
                 c.members[c.n++] = member(last);
@@ -130,7 +130,7 @@ static void decisions_of_the_first_node(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const unsigned *k = rows[i].nodes;
         const struct serving_decision s =
-            serving_decide(&(struct cluster_conditions){3, 3, {member(k[0]), member(k[1]), member(k[2])}}, 0);
+            serving_decide(&(struct serving_view){3, 3, .members = {member(k[0]), member(k[1]), member(k[2])}}, 0);
         if (s.duties != rows[i].duties || s.heirs != rows[i].heirs)
             fail_msg("row %zu: duties %u, heirs %u", i, s.duties, s.heirs);
     }
