@@ -4,7 +4,6 @@
 #include "node/core/settings/settings.h"
 #include "node/operations/balancers/view.h"
 #include "node/operations/balancers/report.h"
-#include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/readiness.h"
 #include "node/transport/domain/topology.h"
 
@@ -17,9 +16,7 @@ struct survey {
 
 static void survey_init(const struct admin_call *c, struct survey *s)
 {
-    *s = (struct survey){0};
-    if (c->host->readiness)
-        readiness_configs(c->host->readiness, &s->all);
+    *s = (struct survey){.all = readiness_configs(c->host->readiness)};
     for (unsigned i = 0; !s->model && i < s->all.n; i++)
         if (way_is_proxied(s->all.nodes[i].config))
             s->model = s->all.nodes[i].config;

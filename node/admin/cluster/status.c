@@ -125,7 +125,8 @@ static void status_got(struct task *t)
     struct admin_call *c = container_of(t, struct admin_call, status.task);
     notices_find(&c->status, c->host->services);
     probe_conditions(c->host->probe, &c->conditions);
-    readiness_notices(c->host->readiness, &c->conditions);
+    const struct node_configs configs = readiness_configs(c->host->readiness);
+    drift_notices(&configs, &c->conditions);
     plain_backups_conditions(c->host->services, &c->conditions);
     json_t *data = status_json(c, true), *notices = notices_json(&c->conditions);
     for (size_t i = 0; i < json_array_size(notices); i++)

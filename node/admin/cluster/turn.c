@@ -6,7 +6,6 @@
 #include "node/core/cluster/problems.h"
 #include "node/core/cluster/stop_risks.h"
 #include "node/core/runtime/installed.h"
-#include "node/operations/readiness/drift.h"
 #include "node/operations/readiness/readiness.h"
 
 enum { POLL_MS = 250, DRAIN_MS = 20000, SETTLE_MS = 10000, EXPECT_MINUTES = 30, MINUTES_MAX = 10080 };
@@ -52,11 +51,10 @@ static json_t *config_try(const struct admin_call *c)
 /* Work in the turn usually ends in a restart, often without anybody watching. */
 static bool can_start_again(struct admin_call *c)
 {
-    struct node_configs all;
     const char *why = json_string_value(admin_scan(c, config_try));
     if (!admin_view(c))
         return false;
-    readiness_configs(c->host->readiness, &all);
+    const struct node_configs all = readiness_configs(c->host->readiness);
     if (!why && all.n > 0 && all.nodes[0].file[0] && all.nodes[0].file_code == CONDITION_CONFIG_INVALID)
         why = all.nodes[0].file;
     if (why)

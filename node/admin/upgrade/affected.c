@@ -1,7 +1,6 @@
 /* The preview of `mailctl upgrade finalize`. */
 #include "node/admin/upgrade/affected.h"
 
-#include "node/operations/readiness/drift.h"
 #include "node/operations/readiness/readiness.h"
 #include "store/safe_defaults.h"
 
@@ -21,9 +20,7 @@ static void finalize_count(struct preview *p)
 static void finalize_preview(struct admin_call *c)
 {
     struct upgrade_nodes *nodes = mem_zalloc(sizeof *nodes);
-    struct node_configs all = {};
-    if (c->host->readiness)
-        readiness_configs(c->host->readiness, &all);
+    const struct node_configs all = readiness_configs(c->host->readiness);
     for (; nodes->n < all.n; nodes->n++) {
         const struct config *config = all.nodes[nodes->n].config;
         struct upgrade_node *node = &nodes->list[nodes->n];

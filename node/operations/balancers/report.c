@@ -7,7 +7,7 @@
 #include "base/split.h"
 #include "node/frontend/listener/proxy_watch.h"
 #include "node/operations/balancers/view.h"
-#include "node/operations/readiness/listener_match.h"
+#include "node/operations/readiness/drift.h"
 #include "node/transport/domain/topology.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* Compares the nodes' configurations, as each key declares (node/core/config/keys.h). "Most" is more than half of the nodes that have
- * the key; a node with clients = no is compared only in [peer]. Texts show no addresses or paths. Pure. */
+ * the key; a node with clients = no is compared only in [peer]. Texts show no addresses or paths. Any thread. */
 #ifndef NODE_READINESS_DRIFT_H
 #define NODE_READINESS_DRIFT_H
 
@@ -16,7 +16,7 @@ struct node_config {
     json_t *values;   /* config_describe */
     const char *file; /* what the node says about a maild.conf that is not in effect, or "" */
     enum condition_code file_code;
-    json_t *sni_names;           /* self_test.h */
+    json_t *sni_names;  /* self_test.h */
     struct offer offer; /* all zero unless it is recent */
 };
 
@@ -46,5 +46,17 @@ unsigned milters_count(const struct config *c);
 bool drift_is_balanced(const struct node_configs *all, const struct balancer_list *checkers);
 /* Whether `server`, the host of clients.server, leads only to another node, so that the clients of this one use its own name. */
 bool drift_names_another_node(const struct node_configs *all, const char *server);
+
+/* What suffers if this listener fails. */
+unsigned listener_duties(const struct listener_config *l);
+/* Whether this node's listeners can take the connections that a load balancer sends to the other nodes. A node cannot ask the
+ * balancer what it sends. It trusts the configuration of most nodes, and what it has seen of connections from the addresses that
+ * check its health. Nodes with equal listeners never have a fault, whatever their clients do. */
+void listener_match_test(const struct node_configs *all, struct proxy_watch *watch, struct fault *fault);
+/* The listener of `c` that gets the same clients as `model`, or NULL. A balancer goes by the port; where nodes share a machine,
+ * the name decides. */
+const struct config_listener *listener_counterpart(const struct config *c, const struct config_listener *model);
+/* Whether it accepts a PROXY header from this address. l may be NULL. */
+bool listener_takes_header_from(const struct config_listener *l, const char *balancer);
 
 #endif

@@ -7,7 +7,6 @@
 #include "node/frontend/listener/capacity.h"
 #include "node/operations/readiness/config_file.h"
 #include "node/operations/readiness/dependencies.h"
-#include "node/operations/readiness/listener_match.h"
 #include "node/operations/readiness/self_test.h"
 #include "node/operations/readiness/shared_address_0_8.h"
 #include "node/core/runtime/request_counts.h"
@@ -171,14 +170,9 @@ const char *readiness_reloaded(struct readiness *r, const struct config *fresh, 
     return r->file.text;
 }
 
-void readiness_notices(const struct readiness *r, struct conditions *out)
+struct node_configs readiness_configs(const struct readiness *r)
 {
-    drift_notices(&r->all, out);
-}
-
-void readiness_configs(const struct readiness *r, struct node_configs *all_r)
-{
-    *all_r = r->all;
+    return r ? r->all : (struct node_configs){};
 }
 
 /* ---- tests ---- */

@@ -3,16 +3,14 @@
  *
  *   self_test ───────┐                       ┌──► /readyz, /readyz/read, the queue
  *   dependencies ────┼──► faults ──► serving ┤
- *   listener_match ──┤      ▲           ▲    └──► problems and notices
+ *   conditions ──────┤      ▲           ▲    └──► problems and notices
  *   drift ───────────┘      └─ reports ─┘ */
 #ifndef NODE_READINESS_READINESS_H
 #define NODE_READINESS_READINESS_H
 
-#include "node/core/config/config.h"
-#include "node/operations/readiness/tests.h"
+#include "node/operations/readiness/drift.h"
 #include "node/core/runtime/services.h"
 
-struct node_configs;
 struct readiness;
 
 /* All that this points to outlives the readiness. */
@@ -39,10 +37,8 @@ void readiness_tick(struct readiness *r, unsigned serves, const struct condition
 bool readiness_has_compared(struct readiness *r, unsigned voters_reachable);
 /* Why the node has left this duty, or NULL. The pointer stays valid, but the text changes with the next tick. */
 const char *readiness_why_not(const struct readiness *r, enum duty d);
-/* Appends the notices about the configuration of all members. */
-void readiness_notices(const struct readiness *r, struct conditions *out);
-/* The configurations and results of this node and of the members that it has heard from. Valid until the loop turns. */
-void readiness_configs(const struct readiness *r, struct node_configs *all_r);
+/* The configurations and offers of this node and of the members that it has heard from. Valid until the loop turns. r may be NULL. */
+struct node_configs readiness_configs(const struct readiness *r);
 /* After SIGHUP, as config_file_reloaded. Returns what is not in effect, or "". */
 const char *readiness_reloaded(struct readiness *r, const struct config *fresh, bool has_tls);
 

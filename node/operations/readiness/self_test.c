@@ -10,7 +10,6 @@
 #include "node/core/settings/settings.h"
 #include "node/frontend/listener/probe_sockets.h"
 #include "node/identity/auth/probe_login.h"
-#include "node/operations/readiness/listener_match.h"
 #include "node/transport/domain/access.h"
 
 #include <errno.h>

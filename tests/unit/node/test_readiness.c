@@ -1,6 +1,6 @@
 /* When a node leaves service, and how the nodes' configurations are compared. */
 #include "node/operations/readiness/config_file.h"
-#include "node/operations/readiness/listener_match.h"
+#include "node/operations/readiness/drift.h"
 #include "tests/unit/support_folder.h"
 
 #include <setjmp.h>
@@ -74,7 +74,8 @@ static void a_node_leaves_only_for_a_peer_that_has_passed(void **state)
     assert_int_equal(test_that_ejects(&self_signed, peers, 2, DUTY_READ), TEST_CERTIFICATE_ISSUER);
 
     /* Without a load balancer, a missing name may lead only to other nodes. */
-    struct serving_view view = {.n = 2, .members = {{.offer = results(BIT(SNI), 0, 0)}, {.offer = results(0, BIT(SNI), 0)}}};
+    struct serving_view view = {.n = 2,
+                                .members = {{.offer = results(BIT(SNI), 0, 0)}, {.offer = results(0, BIT(SNI), 0)}}};
     assert_int_equal(serving_decide(&view, 0).duties, DUTIES_CLIENTS);
     view.is_balanced = true;
     assert_int_equal(serving_decide(&view, 0).duties, 0);
