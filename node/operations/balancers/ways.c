@@ -55,14 +55,6 @@ struct ways {
     int64_t give_until_ms, leave_until_ms, crash_until_ms;
 };
 
-/* Whether the condition has been true for so long. */
-static bool has_lasted(int64_t *since_ms, bool condition, int64_t ms)
-{
-    const int64_t now = clock_steady_ms();
-    *since_ms = !condition ? 0 : *since_ms ? *since_ms : now;
-    return condition && now - *since_ms >= ms;
-}
-
 /* ---- whom the listeners trust (node/core/runtime/proxy_trust.h) ---- */
 
 static void sources_publish(json_t *known, bool has_shared_address, bool trusts_subnets)
@@ -179,9 +171,10 @@ static void failures_remember(struct ways *w, const json_t *own)
     bool only_shared = false;
     WAYS_EACH(way, own)
         only_shared |= json_get_bool(way, "only_shared");
-    const bool has_failed = has_lasted(&w->only_shared_ms, only_shared, KNOCK_ROUND_MS);
+    const bool has_failed = has_been_true(&w->only_shared_ms, only_shared, clock_steady_ms(), KNOCK_ROUND_MS);
     const bool holds = json_get_bool(own, "holds") && clock_steady_ms() >= w->leave_until_ms;
-    if (has_lasted(&w->ignored_ms, w->local.stands_aside && json_member_is(own, "keepalived", "backup"), IGNORED_MS))
+    if (has_been_true(&w->ignored_ms, w->local.stands_aside && json_member_is(own, "keepalived", "backup"),
+                      clock_steady_ms(), IGNORED_MS))
         failures_set(w, own, CHOOSE_ALL);
     else if (holds)
         failures_set(w, own, has_failed ? CHOOSE_ONLY_SHARED : CHOOSE_STILL_FAILED);
@@ -192,9 +185,10 @@ static const char *aside_reason(struct ways *w, const json_t *own, bool is_remov
 {
     const int64_t now = clock_steady_ms();
     const bool is_leaving = !w->reports.node.is_listening && balancer_has_sound_standby(w->view, own);
-    const bool is_worse = has_lasted(&w->worse_ms, is_leaving || balancer_better(w->view, own), CONFIRM_MS);
+    const bool is_worse =
+        has_been_true(&w->worse_ms, is_leaving || balancer_better(w->view, own), clock_steady_ms(), CONFIRM_MS);
     const bool is_held = json_get_bool(own, "holds") || balancer_other_holder(w->view, own);
-    const bool is_vacant = has_lasted(&w->vacant_ms, !is_held, VACANT_MS);
+    const bool is_vacant = has_been_true(&w->vacant_ms, !is_held, clock_steady_ms(), VACANT_MS);
     if (is_removed)
         return "this node is no member of the cluster";
     if (is_vacant) {
