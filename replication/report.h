@@ -17,7 +17,7 @@ static inline bool member_links_have(const struct member_links *links, uint64_t 
 /* Parts whose bytes only their owner understands. The numbers are sent to other nodes. */
 enum part_kind : uint8_t {
     PART_CONFIG,    /* node/operations/readiness/readiness.c */
-    PART_OFFER, /* replication_offer_set */
+    PART_OFFER,     /* replication_offer_set */
     PART_WAYS,      /* node/operations/balancers/report.h */
     PART_READ_ONLY, /* node/operations/readiness/read_only.c */
     PART_KINDS

@@ -67,12 +67,12 @@ enum disk_level {
 
 struct serving_member {
     struct offer offer; /* all zero once it is too old */
-    uint32_t speed; /* GRADES_OF_SPEED */
+    uint32_t speed;     /* GRADES_OF_SPEED */
     enum disk_level disk;
     bool votes;
     bool keeps_up;      /* it has reported lately, has the state, and is neither slow nor stalled */
     bool declines_lead; /* it drains, syncs, is silent, or has lead = no */
-    bool has_offered; /* the offer is its own, and recent */
+    bool has_offered;   /* the offer is its own, and recent */
     uint64_t id;
 };
 

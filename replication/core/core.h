@@ -40,7 +40,7 @@
  *   space.c               full disks
  *   reports.c             health reports and link probes between all members
  *   slow.c                whether this node is much slower than the others
- *   conditions.c          all members' conditions, from which follows who serves and who leads
+ *   member_report.c       the exchange of reports; problems.c finds the core's own conditions
  *   elections.c           elections among slow disks
  *   zone_rule.c           acknowledgement in two zones
  *   lag.c                 how far replicas and zones are behind
@@ -635,6 +635,7 @@ void core_join_asked(struct replication *r, struct origin o, uint64_t token, str
 /* ---- problems.c ---- */
 /* What is wrong with this node, in words, "; " between them; nothing when all is well. */
 void problems_write(struct replication *r, struct conditions *out);
+bool peer_link_is_broken(const struct peer *p, int64_t now); /* between it and this node, although others reach it */
 bool problems_writable(struct replication *r, int64_t now);
 
 /* ---- propose.c ---- */

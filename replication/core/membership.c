@@ -12,6 +12,7 @@
 #include "replication/core/membership.h"
 
 #include "base/clock.h"
+#include "replication/condition.h"
 #include "replication/core/clock_record.h"
 #include "replication/core/cluster_time.h"
 #include "store/command.pb-c.h"
@@ -524,7 +525,14 @@ void membership_tick(struct replication *r, int64_t now)
     struct serving_view view;
     serving_view_collect(r, now, &view);
     const struct serving_decision own = serving_decide(&view, 0);
-    uint64_t to = own.is_poor_leader ? heir(r, true, own.heirs) : slow_better_leader(r, now);
+    uint32_t heirs = own.heirs;
+    /* A drained node leads well, whereas one with a broken link would leave a follower without a leader. */
+    for (unsigned i = 0;
+         atomic_load(&r->draining) && !r->c.no_lead && !r->slow.unfit && !r->disk_full && i < r->n_peers; i++)
+        if (conditions_find(&r->peers[i]->conditions, CONDITION_LINK_BROKEN) &&
+            !slow_is_well_connected(r, r->peers[i], now))
+            heirs &= ~(1U << (i + 1));
+    uint64_t to = own.is_poor_leader ? heir(r, true, heirs) : slow_better_leader(r, now);
     if (to != 0 && now >= m->unfit_ms) {
         m->unfit_ms = now + UNFIT_RETRY_MS;
         membership_transfer(r, to, NULL);

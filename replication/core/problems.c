@@ -63,6 +63,11 @@ static bool is_seen_by_others(const struct replication *r, uint64_t member, int6
     return false;
 }
 
+bool peer_link_is_broken(const struct peer *p, int64_t now)
+{
+    return p->cut_ms && now - p->cut_ms >= BROKEN_MS;
+}
+
 static void links_say(struct replication *r, struct conditions *out)
 {
     const int64_t now = clock_steady_ms();

@@ -120,15 +120,16 @@ struct serving_member serving_member_of_peer(const struct peer *p, int64_t now)
     const struct report *report = &p->health.report;
     const struct peer_status *s = &p->status;
     const bool works = report_is_fresh(p, now) && !report->syncing && report->stalled_ms == 0;
-    return (struct serving_member){.id = p->id, .offer.duties = works && report->serves ? DUTIES_ALL : 0,
-                                      .speed = speed_of(report->cause, report->stalled_ms != 0),
-                                      .disk = s->disk_full    ? DISK_FULL
-                                              : s->disk_short ? DISK_SHORT
-                                                              : DISK_AMPLE,
-                                      .votes = p->role == RAFT_VOTER,
-                                      .keeps_up = works && report->cause == SLOW_NONE,
-                                      .declines_lead = !membership_status_is_fresh(p, now) || s->syncing ||
-                                                       s->draining || report->no_lead || report->stalled_ms != 0};
+    return (struct serving_member){.id = p->id,
+                                   .offer.duties = works && report->serves ? DUTIES_ALL : 0,
+                                   .speed = speed_of(report->cause, report->stalled_ms != 0),
+                                   .disk = s->disk_full    ? DISK_FULL
+                                           : s->disk_short ? DISK_SHORT
+                                                           : DISK_AMPLE,
+                                   .votes = p->role == RAFT_VOTER,
+                                   .keeps_up = works && report->cause == SLOW_NONE,
+                                   .declines_lead = !membership_status_is_fresh(p, now) || s->syncing || s->draining ||
+                                                    report->no_lead || report->stalled_ms != 0};
 }
 
 /* Under now_lock. Takes the offers from the reports, also from that of a member that is not yet among r->peers. */
@@ -155,13 +156,14 @@ static void offers_fill(const struct replication *r, struct serving_view *c)
 void serving_view_collect(struct replication *r, int64_t now, struct serving_view *c)
 {
     *c = (struct serving_view){.n = 1, .voters = core_voters(r)};
-    c->members[0] = (struct serving_member){.id = r->identity.node_id, .offer.duties = DUTIES_ALL,
-                                               .speed = speed_of(r->slow.cause, r->slow.stalled_ms != 0),
-                                               .disk = r->disk_level,
-                                               .votes = core_is_voter(r, r->identity.node_id),
-                                               .keeps_up = r->slow.cause == SLOW_NONE && !r->syncing,
-                                               .declines_lead =
-                                                   r->c.no_lead || core_awaits_upgrade(r) || core_is_out_of_service(r)};
+    c->members[0] =
+        (struct serving_member){.id = r->identity.node_id,
+                                .offer.duties = DUTIES_ALL,
+                                .speed = speed_of(r->slow.cause, r->slow.stalled_ms != 0),
+                                .disk = r->disk_level,
+                                .votes = core_is_voter(r, r->identity.node_id),
+                                .keeps_up = r->slow.cause == SLOW_NONE && !r->syncing,
+                                .declines_lead = r->c.no_lead || core_awaits_upgrade(r) || core_is_out_of_service(r)};
     for (unsigned i = 0; i < r->n_peers && i < REPLICATION_MEMBERS_MAX; i++)
         c->members[c->n++] = serving_member_of_peer(r->peers[i], now);
     pthread_mutex_lock(&r->now_lock);

@@ -435,7 +435,8 @@ static void conditions_fill(struct replication *r, struct member_status *m, stru
     const struct conditions *found = m->self ? &r->own_conditions : p && m->limits.known ? &p->conditions : &seen;
     m->has = conditions_set(found);
     condition_set_add(&m->has, condition_code_find(slice_str(m->state)));
-    if (out && m->name[0]) /* else it was removed a moment ago */
+    /* One without a name was removed a moment ago. One that others reach has link-broken to say what is wrong. */
+    if (out && m->name[0] && !(found == &seen && p && peer_link_is_broken(p, clock_steady_ms())))
         conditions_append(out, found, m->name);
     conditions_close(&seen);
 }

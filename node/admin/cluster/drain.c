@@ -1,10 +1,56 @@
 /* QUESTION_DRAIN: u8 1 to drain or 0 to undrain, then the node's name. The named node answers with one byte, the others with none. */
 #include "node/admin/cluster/drain.h"
 
-#include "node/admin/preview/stop_verdict.h"
+#include "node/admin/common/preview.h"
+#include "node/admin/dry_run.h"
 #include "node/admin/steps.h"
+#include "node/core/cluster/disruption.h"
+#include "node/core/cluster/stop_risks.h"
+
+#include <stdio.h>
 
 enum { ANSWER_WAIT_MS = 3000, STATUS_WAIT_MS = 1000 };
+
+/* The help of ok-to-stop explains them. The code of STOP_LOCK is the lock's kind. */
+static const char *const codes[STOP_RISKS] = {[STOP_QUORUM] = "quorum",
+                                              [STOP_ZONES] = "zones",
+                                              [STOP_CLIENTS] = "clients",
+                                              [STOP_BODIES] = "bodies",
+                                              [STOP_BALANCER] = "balancer"};
+
+/* A repack takes nothing away, and a maintenance turn is its holder's right to stop. */
+static bool is_at_risk(const struct disruption *lock, const struct member_status *m)
+{
+    return disruption_is_busy(lock) &&
+           (lock->kind != DISRUPTION_MAINTENANCE || json_get_u64(lock->held, "id") != m->id);
+}
+
+/* After admin_status. Adds ok_to_stop, risks and notes to admin_result, for the member that the argument "name" names, or this one.
+ * False: there is no such member, and nothing is added. */
+static bool stop_verdict_add(struct admin_call *c, struct stop_risks *risks_r)
+{
+    DISRUPTION(lock);
+    const struct member_status *m = stop_member_find(&c->status, admin_arg_string(&c->request, "name"));
+    if (!m)
+        return false;
+    *risks_r = stop_risks_now(c->host->services, &c->status, m);
+    if (disruption_read(c->host->services, &lock) == 0 && is_at_risk(&lock, m))
+        (void)snprintf(risks_r->texts[STOP_LOCK], sizeof risks_r->texts[0],
+                       "Another node may stop too, because %.200s; see mailctl cluster lock status", lock.why.text);
+    bool is_ok = stop_risks_first(risks_r) == NULL;
+    json_t *result = admin_result(c);
+    json_object_update_new(result, json_pack("{s:s, s:b, s:[]}", "name", m->name, "ok_to_stop", is_ok, "risks"));
+    admin_note(result, json_sprintf(is_ok ? "It is safe to stop %s." : "WARNING: it is not safe to stop %s.", m->name));
+    for (unsigned i = 0; i < STOP_RISKS; i++) {
+        const char *text = risks_r->texts[i];
+        if (!text[0])
+            continue;
+        const char *code = i == STOP_LOCK ? json_get_text(lock.held, "kind") : codes[i];
+        json_array_append_new(json_object_get(result, "risks"), json_pack("{s:s, s:s}", "code", code, "text", text));
+        admin_note(result, json_sprintf("%s.", text));
+    }
+    return true;
+}
 
 static void set_draining(const struct admin_host *host, bool draining)
 {
@@ -85,6 +131,36 @@ ADMIN_COROUTINE(ok_to_stop)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s",
                    admin_arg_string(&c->request, "name"));
 }
+
+/* A drain locks all users out if no other node serves clients. The other risks arise only when the node is then stopped. */
+static void outage_count(struct preview *p)
+{
+    static const struct effect e = {"no-node-serves", "No other node serves clients, so all logins and mail stop",
+                                    "user", "users"};
+    if (*(const bool *)p->arg)
+        preview_add_users(p, owner_cluster(), &e);
+}
+
+ADMIN_COROUTINE(drain_preview)
+{
+    struct stop_risks risks;
+    if (!admin_status_wait(c, STATUS_WAIT_MS))
+        return;
+    const char *name = admin_arg_string(&c->request, "name");
+    const bool is_known = stop_verdict_add(c, &risks);
+    if (!is_known && c->status.status == 0 && name && strcmp(name, c->host->config->name) != 0) {
+        admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s", name);
+        return;
+    }
+    const struct member_status *m = stop_member_find(&c->status, name);
+    preview_refusal_set(c, m && !m->self && !m->reachable ? "the node does not answer" : nullptr,
+                        "see: mailctl status");
+    bool *is_last = mem_alloc(sizeof *is_last);
+    *is_last = is_known && risks.is_last_server;
+    preview_start(c, outage_count, is_last);
+}
+
+admin_handler *const admin_preview_drain = drain_preview;
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off

@@ -78,7 +78,7 @@ static bool member_admit(struct admin_call *c, const struct member_status *m)
                               !risks.texts[STOP_BALANCER][0]); /* nodes fetch missing bodies by themselves */
     if (!can_wait && !risks.others_available)
         admin_fail(c, ERR_CONFLICT,
-                   "bring the other nodes back, or run mailctl node undrain for those that drain; see: mailctl status",
+                   "bring the other nodes back, repair their links, or undrain them; see: mailctl status",
                    "it is not safe to stop %s. %s", m->name, risk);
     else if (!can_wait && !admin_arg_bool(&c->request, "allow_outage"))
         admin_fail(c, ERR_CONFLICT, "this layout cannot restart without a pause; to accept that, add --allow-outage",
@@ -91,8 +91,8 @@ static bool member_admit(struct admin_call *c, const struct member_status *m)
 static bool member_answers(struct admin_call *c, const struct member_status *m)
 {
     if (m->clock_ms == 0)
-        admin_fail(c, ERR_CONFLICT, "bring the node back, or remove it with mailctl node remove", "%s does not answer",
-                   m->name);
+        admin_fail(c, ERR_CONFLICT, "bring the node back, repair the link to it, or remove it; see: mailctl status",
+                   "%s does not answer", m->name);
     return m->clock_ms != 0;
 }
 

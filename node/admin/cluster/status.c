@@ -75,18 +75,19 @@ static json_t *member_json(const struct replication_status *s, const struct memb
 static void conditions_show(const struct replication_status *s, bool with_notices, json_t *data)
 {
     json_t *conditions = json_array(), *lines = json_array(), *codes = json_array();
-    CONDITIONS_EACH(c, s->conditions) {
-        if (condition_kinds[c->code].severity < SEVERITY_WARNING)
-            continue;
-        json_t *one = problem_json(c, s->leader != 0);
-        json_array_append_new(lines,
-                              json_sprintf("%s: %s", json_get_text(one, "subject"), json_get_text(one, "detail")));
-        json_array_append(codes, json_object_get(one, "code"));
-        json_array_append_new(conditions, one);
-    }
-    CONDITIONS_EACH(c, s->conditions)
-        if (with_notices && condition_kinds[c->code].severity == SEVERITY_NOTICE)
-            json_array_append_new(conditions, problem_json(c, true));
+    for (unsigned severity = SEVERITY_CRITICAL; severity >= (with_notices ? SEVERITY_NOTICE : SEVERITY_WARNING);
+         severity--)
+        CONDITIONS_EACH(c, s->conditions) {
+            if (condition_kinds[c->code].severity != severity)
+                continue;
+            json_t *one = problem_json(c, s->leader != 0);
+            json_array_append_new(conditions, one);
+            if (severity == SEVERITY_NOTICE)
+                continue;
+            json_array_append_new(lines,
+                                  json_sprintf("%s: %s", json_get_text(one, "subject"), json_get_text(one, "detail")));
+            json_array_append(codes, json_object_get(one, "code"));
+        }
     json_object_update_new(data,
                            json_pack("{s:o, s:o, s:o}", "conditions", conditions, "problems", lines, "codes", codes));
 }

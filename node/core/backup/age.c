@@ -10,7 +10,7 @@
 #include <math.h>
 #include <stdio.h>
 
-static const char setting[] = "backup.last";          /* milliseconds since the epoch, in decimal */
+static const char setting[] = BACKUP_LAST_SETTING;
 static const char modseq_setting[] = "backup.modseq"; /* backup_start.modseq of that backup, in decimal */
 
 struct backup_start backup_start_read(const struct services *s)
@@ -71,19 +71,6 @@ int64_t backup_age_ms(const struct services *s)
         return -1;
     int64_t age = now_ms - (int64_t)last_ms;
     return age > 0 ? age : 0;
-}
-
-bool backup_is_missing(const struct services *s)
-{
-    struct store_view *v;
-    struct store_stats stats;
-    struct slice value;
-    store_stats(s->store, &stats);
-    if (stats.messages == 0 || store_view_open(s->store, &v) != 0)
-        return false;
-    const bool missing = store_setting_get(v, slice_str(setting), &value) == ERR_NOTFOUND;
-    store_view_close(&v);
-    return missing;
 }
 
 static double age_seconds(void *arg)

@@ -21,8 +21,6 @@ bool backup_is_in_use(struct store_view *v);
 bool backup_has_change(struct store_view *v, uint64_t modseq, int64_t time_ms);
 /* Milliseconds since then, by trusted time; negative if no backup is recorded, or its time is in the future. */
 int64_t backup_age_ms(const struct services *s);
-/* Whether users have mail, and no backup was ever recorded. */
-bool backup_is_missing(const struct services *s);
 /* Registers merlion_backup_age_seconds. */
 void backup_age_metrics(struct metrics *m, struct services *s);
 /* The time of a record that was made while the clocks were ahead. Its age is unknown, so no schedule waits for it. */

@@ -88,8 +88,8 @@ void disruption_conditions(const struct services *s, struct conditions *out)
     DISRUPTION(d);
     if (disruption_read(s, &d) == 0 && d.kind == DISRUPTION_MAINTENANCE &&
         d.now_ms > json_get_int(d.held, "deadline_ms"))
-        condition_add(out, CONDITION_MAINTENANCE_OVERDUE, "%s has not returned from its maintenance",
-                      json_get_text(d.held, "name"));
+        condition_add_for(out, CONDITION_MAINTENANCE_OVERDUE, json_get_text(d.held, "name"),
+                          "it has not returned from its maintenance");
 }
 
 /* ---- writing ---- */

@@ -1,7 +1,6 @@
 #include "node/core/cluster/problems.h"
 
 #include "base/json_string.h"
-#include "node/core/backup/age.h"
 #include "node/core/cluster/redundancy.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/cluster/srs_setting.h"
@@ -270,7 +269,9 @@ void problems_find(const struct replication_status *s, struct services *services
     struct replication *r = services->replication;
     struct replication_now now;
     struct store_view *v;
-    bool wants_backup = false;
+    struct store_stats stats;
+    struct slice last;
+    store_stats(services->store, &stats);
     replication_now(r, &now);
     if (now.others_full)
         condition_add_for(out, CONDITION_CLUSTER_DISK_FULL, "cluster",
@@ -280,15 +281,15 @@ void problems_find(const struct replication_status *s, struct services *services
     if (store_view_open(services->store, &v) == 0) {
         problems_find_unserved(s, replication_clock_ms(r) -
                                       (int64_t)setting_number(v, SETTING_ALERT_DELAY_S, INT32_MAX) * 1000);
-        wants_backup = setting_number(v, SETTING_ALERT_NO_BACKUP_S, INT32_MAX) > 0;
         unrenewed(s, v, replication_time_ms(r), out);
         redundancy_problems_find(s, r, v, out);
         undeliverable(v, out);
         forwards(r, v, out);
+        if (stats.messages > 0 && setting_number(v, SETTING_ALERT_NO_BACKUP_S, INT32_MAX) > 0 &&
+            store_setting_get(v, slice_str(BACKUP_LAST_SETTING), &last) == ERR_NOTFOUND)
+            condition_add_for(out, CONDITION_NO_BACKUP, "cluster", "the cluster has mail, but no backup");
         store_view_close(&v);
     }
-    if (wants_backup && backup_is_missing(services))
-        condition_add_for(out, CONDITION_NO_BACKUP, "cluster", "the cluster has mail, but no backup");
     crashes(services->store, out);
 }
 

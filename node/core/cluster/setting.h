@@ -9,6 +9,8 @@
 
 #include <jansson.h>
 
+#define BACKUP_LAST_SETTING "backup.last" /* the time of the last backup: milliseconds since the epoch, in decimal */
+
 /* Empty if it is unset. Valid until the view is closed. */
 struct slice setting_get(struct store_view *v, const char *name);
 /* The same for a member's own setting, such as its "role" or "zone". */

@@ -56,9 +56,13 @@ struct stop {
 static void faults_add(struct stop *stop, const struct member_status *m)
 {
     size_t at = strlen(stop->faults);
+    const char *why = is_report_old(m) ? "no recent report" : m->state;
+    for (const struct member_status *other = stop->s->members; other < stop->s->members + stop->s->n; other++)
+        if (!m->reachable && is_available(other) && !other->self && !other->links.is_unreported &&
+            member_links_have(&other->links, m->id))
+            why = "no link from here, so ask another node";
     if (!is_available(m))
-        (void)snprintf(stop->faults + at, sizeof stop->faults - at, "; %s is not available (%s)", m->name,
-                       is_report_old(m) ? "no recent report" : m->state);
+        (void)snprintf(stop->faults + at, sizeof stop->faults - at, "; %s is not available (%s)", m->name, why);
     for (const struct member_status *other = stop->s->members; other < m; other++, at = strlen(stop->faults))
         if (other != stop->stopped && is_available(other) && is_available(m) && !are_linked(other, m))
             (void)snprintf(stop->faults + at, sizeof stop->faults - at, "; %s and %s have no link", other->name,
@@ -135,7 +139,8 @@ struct serving_view serving_view_of_status(const struct replication_status *s, c
 struct stop_risks stop_risks_find(const struct replication_status *s, const struct serving_view *known,
                                   const struct member_status *stopped, bool needs_two_zones)
 {
-    struct stop stop = {.s = s, .stopped = stopped, .before = serving_view_of_status(s, known), .needs_two_zones = needs_two_zones};
+    struct stop stop = {
+        .s = s, .stopped = stopped, .before = serving_view_of_status(s, known), .needs_two_zones = needs_two_zones};
     unsigned voters = 0, zone_voters = 0, leaders = 0;
     stop.before.members[stopped - s->members].offer.duties =
         stopped->limits.no_clients ? 0 : DUTIES_CLIENTS; /* undrained */

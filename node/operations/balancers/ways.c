@@ -229,13 +229,15 @@ static void stop_risks_publish(const struct ways *w)
     }
 }
 
-/* Each node reports its own load balancer, and the leader the separate ones. All follow those, so that a new leader leaves no gap. */
+/* Each node reports its own load balancer, and the leader the separate ones. All follow those, so that a new leader leaves no gap.
+ * A node of 0.8.0, whose report lacks "outside", does not report a failing port. */
 static void conditions_report(struct ways *w, bool is_leader, struct conditions *out)
 {
     const json_t *own = balancer_find(w->view, w->config->name);
     struct conditions found = {};
     ELEMENTS_EACH(b, w->view)
-        if (b == own || json_member_is(b, "kind", "separate"))
+        if (b == own || json_member_is(b, "kind", "separate") ||
+            !json_object_get(balancer_find(w->reports.all, json_get_text(b, "name")), "outside"))
             balancer_conditions(w->view, w->reports.all, b, &found);
     condition_add_for(&found, CONDITION_SHARED_ADDRESS, w->config->name, "%s",
                       balancer_address_fault(w->view, w->reports.all, own, w->reports.is_complete));
@@ -244,8 +246,9 @@ static void conditions_report(struct ways *w, bool is_leader, struct conditions 
     w->found = found;
     CONDITIONS_EACH(c, &found) {
         const bool is_own = strcmp(c->subject, w->config->name) == 0;
-        const int64_t wait_ms = condition_kinds[c->code].leaves ? 2 * CONFIRM_MS : PROBLEM_MS;
-        if ((is_own || is_leader) && clock_steady_ms() - c->since_ms >= wait_ms)
+        const bool leaves = condition_kinds[c->code].leaves;
+        const int64_t wait_ms = leaves ? 2 * CONFIRM_MS : PROBLEM_MS;
+        if ((is_own || (is_leader && !leaves)) && clock_steady_ms() - c->since_ms >= wait_ms)
             condition_add_for(out, c->code, is_own ? "" : c->subject, "%s", c->detail);
     }
     if (w->reports.cut_off[0])

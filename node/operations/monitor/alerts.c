@@ -415,18 +415,19 @@ struct alerts *alerts_new(struct services *s, struct loop *loop, const struct co
                           struct metrics *m)
 {
     struct alerts *a = mem_alloc(sizeof *a);
-    *a = (struct alerts){.services = s,
-                         .config = c,
-                         .questions = q,
-                         .outbox = {s, loop, c, .ledger = {json_object(), json_object()}, .changed = flush},
-                         .ledger = &a->outbox.ledger,
-                         .health_0_8 = json_object(),
-                         .seen = {.status = &a->status,
-                                  .problems = json_object(),
-                                  .channels = &a->outbox.channels,
-                                  .delay_ms = (int64_t)setting_default_number(SETTING_ALERT_DELAY_S) * 1000,
-                                  .drain_ms = (int64_t)setting_default_number(SETTING_ALERT_DRAIN_S) * 1000,
-                                  .node = c->name}};
+    *a = (struct alerts){
+        .services = s,
+        .config = c,
+        .questions = q,
+        .outbox = {s, loop, c, .ledger = {.records = json_object(), .incidents = json_object()}, .changed = flush},
+        .ledger = &a->outbox.ledger,
+        .health_0_8 = json_object(),
+        .seen = {.status = &a->status,
+                 .problems = json_object(),
+                 .channels = &a->outbox.channels,
+                 .delay_ms = (int64_t)setting_default_number(SETTING_ALERT_DELAY_S) * 1000,
+                 .drain_ms = (int64_t)setting_default_number(SETTING_ALERT_DRAIN_S) * 1000,
+                 .node = c->name}};
     list_init(&a->levels);
     alert_outbox_init(&a->outbox, m);
     files_load(a);

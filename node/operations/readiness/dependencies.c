@@ -80,13 +80,15 @@ static int64_t filters_result(const struct dependencies *d, enum node_test test,
     if (!(test == TEST_FILTER ? d->config->filter_rspamd : d->config->filter_milter))
         return clock_steady_ms();
     const int64_t worked_ms = checks_filters_answered_ms(d->services->checks, filters_of(test), &is_silent);
-    is_silent |= test == TEST_FILTER && worked_ms < d->filter_asked_ms && clock_steady_ms() - d->filter_asked_ms >= FILTER_ANSWER_MS;
+    is_silent |= test == TEST_FILTER && worked_ms < d->filter_asked_ms &&
+                 clock_steady_ms() - d->filter_asked_ms >= FILTER_ANSWER_MS;
     if (is_silent && test == TEST_SCANNER) /* the node that sends a delayed message, as from webmail, also scans it */
         fault_add(fault, DUTIES_WRITE | DUTIES_OUTBOUND,
                   "a milter that counts as a virus scanner does not work; the log names it. Start or repair it");
     else if (is_silent)
         fault_add(fault, DUTIES_WRITE, "%s. Start or repair it, or correct [filter] in maild.conf",
-                  test == TEST_MILTER ? "one of its milters does not work; the log names it" : "its spam filter does not respond");
+                  test == TEST_MILTER ? "one of its milters does not work; the log names it"
+                                      : "its spam filter does not respond");
     if (test == TEST_FILTER && checks_filter_misses_pattern(d->services->checks))
         fault_add(fault, DUTIES_WRITE, "its spam filter lets the test pattern GTUBE pass. Check its configuration");
     return worked_ms;

@@ -8,7 +8,8 @@
 
 #include <uv.h>
 
-constexpr uint32_t SELF_TESTS = 1U << TEST_SESSION | 1U << TEST_CERTIFICATE_DATES | 1U << TEST_CERTIFICATE_ISSUER | 1U << TEST_CERTIFICATE_TRUST | TESTS_OF_NAMES;
+constexpr uint32_t SELF_TESTS = 1U << TEST_SESSION | 1U << TEST_CERTIFICATE_DATES | 1U << TEST_CERTIFICATE_ISSUER |
+                                1U << TEST_CERTIFICATE_TRUST | TESTS_OF_NAMES;
 
 struct self_test;
 

@@ -132,6 +132,12 @@ def broken_link(w):
     for words in ("leader", "transfer", a.name), ("node", "remove", leader.name, "--yes"):
         said = leader.ctl(*words, ok=False)
         check(said.returncode and "link" in said.stderr, f"{words}: {said}")
+    codes = json.loads(a.ctl("status", "--json", ok=False).stdout)["codes"]
+    check("unreachable" not in codes, f"the advice is to start a node that runs: {codes}")
+    leader.ctl("node", "drain", "--yes")
+    time.sleep(3)
+    check(w.cluster.leader() is leader, "a drained leader has handed over to a node that a follower cannot reach")
+    leader.ctl("node", "undrain")
     w.network.cut(a, b, False)
     w.hooks.expect("resolved")
     wait_safe(a, leader)

@@ -215,6 +215,8 @@ def shared_cause(t, lan):
     """Only the holder's own probe passes, which must not count."""
     holder, moved = wait_sound(lan), moves(lan)
     before = down_s(holder)
+    if t.args.mixed:  # only a leader of this release reports the ports of the previous one
+        holder.run(f"mailctl leader transfer {holder.name}")
     each(FAULTS["port-993"].plant, lan.machines)
     wait_for(lambda: len(faults(holder)) == 3, PATIENCE_S, lambda: f"a cause that all share: {faults(holder)}", 0.5)
     wait_for(lambda: down_s(holder) > before, PATIENCE_S, "uptime believes the holder's own probe", 0.5)

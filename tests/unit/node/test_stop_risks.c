@@ -48,7 +48,8 @@ static void status_fill(struct replication_status *s, struct serving_view *known
         for (unsigned i = 0; i < NODES_MAX && !n->is_0_8; i++)
             if (i != s->n && !(n->cut >> i & 1))
                 m->links.to[m->links.n++] = i + 1;
-        known->members[s->n] = (struct serving_member){.id = m->id, .offer = {.failed = {0, n->failed}, .passed = ~n->failed}};
+        known->members[s->n] =
+            (struct serving_member){.id = m->id, .offer = {.failed = {0, n->failed}, .passed = ~n->failed}};
         (void)snprintf(m->name, sizeof m->name, "n%u", s->n + 1);
         (void)snprintf(m->zone, sizeof m->zone, "%s", n->zone);
         (void)snprintf(m->state, sizeof m->state, "%s", n->state ? n->state : "ok");

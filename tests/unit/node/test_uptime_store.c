@@ -115,11 +115,13 @@ static void test_passes_of_an_earlier_release(void **state)
     struct buf series = {0};
     Merlion__Command c;
     (void)state;
-    assert_true(!probe_passes_read(&p, view, &plan).has_passed[PROBE_IMAP] && probe_passes_read(&p, view, &plan).needs_tag[PROBE_IMAP]);
+    assert_true(!probe_passes_read(&p, view, &plan).has_passed[PROBE_IMAP] &&
+                probe_passes_read(&p, view, &plan).needs_tag[PROBE_IMAP]);
     uptime_series_add_run(&series, START, START + 10, 0x4355, "");
     uptime_store_merge(view, buf_slice(&series), &arena, attributes_command(&arena, &c));
     apply(c);
-    assert_memory_equal(probe_passes_read(&p, view, &plan).has_passed, ((bool[PROBE_PROTOCOLS]){true, true}), PROBE_PROTOCOLS);
+    assert_memory_equal(probe_passes_read(&p, view, &plan).has_passed, ((bool[PROBE_PROTOCOLS]){true, true}),
+                        PROBE_PROTOCOLS);
     assert_false(probe_passes_read(&p, view, &plan).needs_tag[PROBE_IMAP]);
     probe_passes_add(&p, &plan, PROBE_IMAP, true);
     assert_true(probe_passes_read(&p, view, &plan).needs_tag[PROBE_IMAP]);

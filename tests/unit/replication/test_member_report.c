@@ -138,8 +138,8 @@ static struct member_report troubled(void)
         buf_append_str(&detail, "é");
     for (unsigned code = 0; code < CONDITION_CODES; code++)
         if (condition_kinds[code].severity >= SEVERITY_WARNING)
-            condition_add(&r.conditions, code, "%s%.*s", code % 2 ? ";" : "", (int)buf_len(&detail),
-                          (const char *)buf_slice(&detail).p);
+            condition_add(&r.conditions, (enum condition_code)code, "%s%.*s", code % 2 ? ";" : "",
+                          (int)buf_len(&detail), (const char *)buf_slice(&detail).p);
     buf_close(&detail);
     return r;
 }

@@ -35,7 +35,8 @@ static struct serving_member member(unsigned kind)
 {
     const struct kind *k = &kinds[kind];
     const struct offer offer = {.duties = k->duties, .failed = {k->read, k->write}, .passed = ~k->write};
-    return (struct serving_member){offer, k->speed, k->disk, true, !k->speed && kind != SILENT, .declines_lead = k->declines_lead};
+    return (struct serving_member){
+        offer, k->speed, k->disk, true, !k->speed && kind != SILENT, .declines_lead = k->declines_lead};
 }
 
 static uint32_t grade(const struct serving_member *m, unsigned d)
