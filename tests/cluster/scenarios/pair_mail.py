@@ -1,5 +1,6 @@
 """Mail for a paired cluster's domain: its owner judges inbound mail during the session, and queued mail goes over the link."""
 import json
+import time
 
 from support.checks import same
 from support.cluster import check, wait_for
@@ -299,7 +300,13 @@ def next_owner(a, b, link):
     a.send("late", ANN, alias, user=ANN)
     link.heal()
     wait_for(lambda: user not in b.ctl("pair", "list").stdout, 60, "the removal does not arrive")
+    link.silence()  # the time that a new connection takes must not make a message younger
+    link.cut()
+    link.is_cut = False
     a.ctl("queue", "release", "--domain", "b.example")
+    a.ctl("queue", "flush")
+    time.sleep(1)
+    link.heal()
     drain(a)
     same([len(b.inbox(user, name)) for name in ("before", "stale", "late", "direct")], [0, 0, 0, 1], "the next owner's mail")
     a.report(ANN, "before", b"5.7.17")

@@ -292,11 +292,16 @@ static void origin_load(struct attempt *a, struct store_view *v)
         submitter = account.address;
     }
     snprintf(o->submitter, sizeof o->submitter, "%.*s", (int)submitter.n, (const char *)submitter.p);
+    o->is_forward = attempt_is_forward(a) || a->loop_fields.n > 0 || (a->i.flags & QUEUE_JOURNAL);
+    a->mail.origin = a->origin = o;
+}
+
+void attempt_age_update(struct attempt *a)
+{
     const int64_t sent_ms = a->i.release_ms > a->i.received_ms ? a->i.release_ms : a->i.received_ms;
     const int64_t age_ms = ground_time_ms(a->ground) - sent_ms;
-    o->age_ms = age_ms > 0 ? age_ms : 0;
-    o->is_forward = attempt_is_forward(a) || a->loop_fields.n > 0 || (a->i.flags & QUEUE_JOURNAL);
-    a->mail.origin = o;
+    if (a->mail.origin)
+        a->origin->age_ms = age_ms > 0 ? age_ms : 0;
 }
 
 bool attempt_is_fenced(const struct attempt *a)

@@ -31,6 +31,7 @@ struct attempt {
     bool warned;                  /* there was a notice of delay */
     bool is_junk;                 /* quarantined, or waiting for a Junk mailbox */
     struct smtp_client_mail mail; /* each recipient has its outcome */
+    struct smtp_origin *origin;   /* mail.origin */
     uint32_t *places;             /* of its recipients in the leg */
     struct slice *aliases;        /* of its recipients: store_queue_recipient.alias */
     struct attempt_mask *masks;   /* of its recipients */
@@ -71,6 +72,8 @@ void attempt_load_direct(struct attempt *a, struct slice recipient,
 bool attempt_must_stop(const struct attempt *a);
 bool attempt_is_ours(const struct attempt *a);   /* as a view shows it now */
 bool attempt_is_fenced(const struct attempt *a); /* its domain is frozen, or has moved away */
+/* Right before each MAIL command. A paired cluster dates the message by its age, to tell which owner of an address it is for. */
+void attempt_age_update(struct attempt *a);
 /* Mail from Sieve is charged to an account and has the user's address as its alias. With QUEUE_NOTICE it is an automatic message,
  * signed and routed as mail from that address. Without, it is a redirect: it gets SRS and the loop detection field, is not signed,
  * and returns to the account if it fails. A redirect with QUEUE_RELAYED keeps its sender, who is local and authenticated. */

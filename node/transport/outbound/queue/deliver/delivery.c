@@ -305,6 +305,7 @@ static void send_now(struct delivery *d)
     buf_append_slice(&d->front, d->attempt.redirect_field);
     buf_append_slice(&d->front, buf_slice(&d->signing.fields));
     d->attempt.mail.front = buf_slice(&d->front);
+    attempt_age_update(&d->attempt);
     queue_conn_send(pool_conn(&d->user), rcpt_batch_next(&d->batch));
 }
 
