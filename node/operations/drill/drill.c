@@ -143,8 +143,9 @@ static int work(struct background_job *job)
 struct drill *drill_new(struct services *s, const struct config *c, struct tls *tls)
 {
     struct drill *d = mem_alloc(sizeof *d);
-    *d = (struct drill){s, c, tls,
-                        .follower = {DISRUPTION_DRILL, drill_advance, drill_ended, drill_ending, WRITE_TRIES}};
+    *d = (struct drill){
+        s, c, tls,
+        .follower = {DISRUPTION_DRILL, drill_advance, drill_ended, drill_ending, .write_tries = WRITE_TRIES}};
     pthread_mutex_init(&d->lock, NULL);
     waiter_init(&d->follower.waiter);
     return d;

@@ -205,8 +205,8 @@ static void exit_codes(void **state)
         {"user list", "{\"ok\":true,\"data\":{\"users\":[]}}\n", 0, "ADDRESS  STATE", ""},
         {"status",
          "{\"ok\":true,\"data\":{\"cluster\":\"c\",\"term\":1,\"commit\":2,\"leader\":\"n1\",\"members\":[],"
-         "\"problems\":[\"n2: its clock is 90 s ahead\",\"n3: unreachable\"],\"advice\":[\"\",\"Start it.\"],"
-         "\"fixes\":[\"\",\"start\"],\"runbooks\":[\"\",\"README.md\"]}}\n",
+         "\"problems\":[\"n2: its clock is 90 s ahead\",\"n3: unreachable\"],"
+         "\"conditions\":[{},{\"advice\":\"Start it.\",\"fix\":\"start\",\"runbook\":\"README.md\"}]}}\n",
          1,
          "Cluster c, term 1, commit 2, leader n1\n\nNODE  ROLE  STATE  TERM  APPLIED  LAG  MISSING  LOST  VERSION  "
          "UPTIME\n"
