@@ -34,21 +34,21 @@ enum : uint8_t {
 /* Which item of the checklist, or which other command, shows a problem too. */
 enum condition_topic : uint8_t { TOPIC_NONE, TOPIC_FILTER, TOPIC_ALERTS, TOPIC_BACKUP, TOPIC_STORAGE };
 
-/* A row of the table. The members after `runbook` are optional, except for `says`. */
+/* A row of the table. It must have the code, severity, takes, runbook and `says`. */
 struct condition_kind {
     const char *code;
+    const char *runbook;  /* page and anchor, relative to docs/ */
+    const char *group;    /* conditions that cause one another share an alert */
+    const char *says;     /* the title, after the subject */
+    const char *advice;   /* sentences, with commands between backquotes */
+    const char *command;  /* shows more. It never changes, since scripts run it; that of a new row must only look */
+    const char *fix;      /* the command that repairs, with placeholders in capitals */
+    const char *subjects; /* for a notice about addresses: the JSON field that lists them */
     enum condition_severity severity;
     uint8_t takes;
-    const char *runbook; /* page and anchor, relative to docs/ */
-    const char *group;   /* conditions that cause one another share an alert */
-    const char *says;    /* the title, after the subject */
-    const char *advice;  /* sentences, with commands between backquotes */
-    const char *command; /* shows more. It never changes, since scripts run it; that of a new row must only look */
-    const char *fix;     /* the command that repairs, with placeholders in capitals */
     /* The detail names no user or address, so it takes the place of `says` in the title, which needs no password. */
     bool is_public;
     enum condition_topic topic;
-    const char *subjects; /* for a notice about addresses: the JSON field that lists them */
     /* Duties that the node leaves, but only while a node without this condition can take them (replication/serving.h). */
     uint8_t leaves;
     uint8_t grade; /* with `leaves`: a number that no self-test has (enum node_test) */

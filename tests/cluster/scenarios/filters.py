@@ -196,7 +196,7 @@ def self_tests(t, mail, milter):
 
     def findings():
         status = json.loads(node.ctl("status", "--json", ok=False).stdout)
-        return " ".join(status["problems"] + [n["code"] for n in status["notices"]])
+        return " ".join(status["problems"] + [c["code"] for c in status["conditions"] if c["severity"] == "notice"])
     check("EICAR" not in findings() and "spam-test" not in findings(), "filters are tested without a request")
     check(node.ctl("settings", "set", "filter.test", "clamav", ok=False).returncode != 0, "an unknown filter is accepted")
     before = len(mail.found("INBOX")), len(mail.found("Junk"))

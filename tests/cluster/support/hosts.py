@@ -102,7 +102,8 @@ class Machine:
     def run(self, command, text=""):
         """As root, in bash -e."""
         env = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
-        env.update(PATH=f"{self.dir}/bin:{self.lan.dir}/bin:{self.lan.t.build}:{TOP}/deploy:/usr/sbin:/usr/bin:/sbin:/bin", LOGS=str(self.logs))
+        env.update(PATH=f"{self.dir}/bin:{self.lan.dir}/bin:{self.lan.t.build}:{TOP}/deploy:/usr/sbin:/usr/bin:/sbin:/bin",
+                   LOGS=str(self.logs))
         return subprocess.run(["nsenter", "-t", str(self.pid), "-n", "-m", "-p", "bash", "-ec", command],
                               input=text, capture_output=True, text=True, env=env, timeout=300)
 
