@@ -282,7 +282,7 @@ static void text_write(const json_t *n, size_t problems_max, struct buf *out)
 
 static struct slice cut(struct slice *rest, const char *separator)
 {
-    const uint8_t *end = rest->p ? memmem(rest->p, rest->n, separator, strlen(separator)) : NULL;
+    const uint8_t *end = rest->n ? memmem(rest->p, rest->n, separator, strlen(separator)) : NULL;
     struct slice piece = slice_first(*rest, end ? (size_t)(end - rest->p) : rest->n);
     *rest = slice_from(*rest, piece.n + strlen(separator));
     return piece;

@@ -11,7 +11,7 @@
 static_assert((int)PROBE_PROTOCOLS == UPTIME_PROTOCOLS, "another protocol needs a new version of the records");
 
 constexpr size_t PROBLEMS_TEXT_MAX = 140; /* leaves space for the probe's reason */
-constexpr int64_t DELIVERY_VALID_MS = 5 * 60 * 1000;
+constexpr int64_t DELIVERY_VALID_MS = INT64_C(5) * 60 * 1000;
 
 /* ---- samples ---- */
 
