@@ -66,7 +66,7 @@ void member_report_write(const struct member_report *report, int64_t steady_ms, 
 void member_text_copy(char *out, size_t size, struct slice text)
 {
     text = slice_first(text, size - 1);
-    if (text.n)
+    if (text.p)
         memcpy(out, text.p, text.n);
     out[text.n] = 0;
 }

@@ -60,7 +60,7 @@ bool report_0_8_told(struct replication *r, uint64_t member, struct slice bytes)
 {
     for (unsigned kind = 0; kind < PART_KINDS; kind++) {
         const struct slice prefix = slice_str(prefixes[kind]), part = slice_from(bytes, prefix.n);
-        if (!slice_eq(slice_first(bytes, prefix.n), prefix))
+        if (!slice_starts(bytes, prefix))
             continue;
         member_part_keep(r, member, (enum part_kind)kind, kind == PART_OFFER ? slice_first(part, CHECKSUM_AT) : part);
         if (kind == PART_OFFER) { /* they come once a second */
