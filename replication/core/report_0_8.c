@@ -3,6 +3,7 @@
 #include "replication/core/report_0_8.h"
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "replication/condition.h"
 #include "replication/core/core.h"
 
