@@ -21,15 +21,13 @@ enum condition_severity : uint8_t {
 };
 
 /* What a condition takes away from its node. The first three are the bits of enum duty. */
-enum : uint8_t {
-    TAKES_READ = 1 << 0,
-    TAKES_WRITE = 1 << 1,
-    TAKES_OUTBOUND = 1 << 2,
-    TAKES_REPLICA = 1 << 3,    /* it does not count toward the quorum, nor as a copy of the mail */
-    TAKES_REDUNDANCY = 1 << 4, /* the cluster may not survive a further failure */
-    TAKES_DUTIES = TAKES_READ | TAKES_WRITE | TAKES_OUTBOUND,
-    TAKES_ALL = TAKES_DUTIES | TAKES_REPLICA,
-};
+constexpr uint8_t TAKES_READ = 1 << 0;
+constexpr uint8_t TAKES_WRITE = 1 << 1;
+constexpr uint8_t TAKES_OUTBOUND = 1 << 2;
+constexpr uint8_t TAKES_REPLICA = 1 << 3;    /* it does not count toward the quorum, nor as a copy of the mail */
+constexpr uint8_t TAKES_REDUNDANCY = 1 << 4; /* the cluster may not survive a further failure */
+constexpr uint8_t TAKES_DUTIES = TAKES_READ | TAKES_WRITE | TAKES_OUTBOUND;
+constexpr uint8_t TAKES_ALL = TAKES_DUTIES | TAKES_REPLICA;
 
 /* Which item of the checklist, or which other command, shows a problem too. */
 enum condition_topic : uint8_t { TOPIC_NONE, TOPIC_FILTER, TOPIC_ALERTS, TOPIC_BACKUP, TOPIC_STORAGE };

@@ -3,8 +3,17 @@
 
 #include "replication/condition.h"
 
-enum : uint8_t { NO_CLIENTS = 1, NO_DELIVERIES = 2, NO_LEAD = 4, NO_FILTER = 8 };
-enum : uint8_t { LEADER = 1, SERVING = 2, SYNCING = 4, FULL = 8, DRAINING = 16, NEAR = 32, SHORT = 64 };
+constexpr uint8_t NO_CLIENTS = 1;
+constexpr uint8_t NO_DELIVERIES = 2;
+constexpr uint8_t NO_LEAD = 4;
+constexpr uint8_t NO_FILTER = 8;
+constexpr uint8_t LEADER = 1;
+constexpr uint8_t SERVING = 2;
+constexpr uint8_t SYNCING = 4;
+constexpr uint8_t FULL = 8;
+constexpr uint8_t DRAINING = 16;
+constexpr uint8_t NEAR = 32;
+constexpr uint8_t SHORT = 64;
 
 /* The members of struct member_status that are sent, in their order. Size 1 is a bool, 8 a number, and any other a text. */
 #define FIGURE(member)                                                                                                 \

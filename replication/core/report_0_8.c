@@ -60,9 +60,10 @@ static void standby_poll(struct replication *r, uint64_t member)
 bool report_0_8_told(struct replication *r, uint64_t member, struct slice bytes)
 {
     for (unsigned kind = 0; kind < PART_KINDS; kind++) {
-        const struct slice prefix = slice_str(prefixes[kind]), part = slice_from(bytes, prefix.n);
+        const struct slice prefix = slice_str(prefixes[kind]);
         if (!slice_starts(bytes, prefix))
             continue;
+        const struct slice part = slice_from(bytes, prefix.n);
         member_part_keep(r, member, (enum part_kind)kind, kind == PART_OFFER ? slice_first(part, CHECKSUM_AT) : part);
         if (kind == PART_OFFER) { /* they come once a second */
             config_check(r, member, part);
