@@ -5,7 +5,7 @@
 #include "tests/sim/script.h"
 
 constexpr int NOTICED_S = 15;
-constexpr int64_t REPORT_US = 250 * SIM_MS;
+constexpr int64_t REPORT_US = INT64_C(250) * SIM_MS;
 constexpr int VOTER = 1;
 
 static struct replication_status status; /* the answer of the last status_ask */
@@ -34,7 +34,7 @@ static void came_home(struct task *)
 
 static void status_ask(struct sim_node *n)
 {
-    if (node_call(n, status_run, nullptr, 10 * SIM_S) != 0)
+    if (node_call(n, status_run, nullptr, INT64_C(10) * SIM_S) != 0)
         sim_fail(&sim_counts.other, "%s gives no status", n->name);
 }
 

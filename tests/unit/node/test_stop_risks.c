@@ -16,13 +16,13 @@ enum { NODES_MAX = 5 };
 /* By default a voter in the state "ok". */
 struct node {
     const char *zone, *state;
-    enum condition_code problem;
-    bool standby, no_clients, no_lead, is_0_8;
-    unsigned cut;      /* bit i: it reports no link to node i */
     int64_t cached_ms; /* the age of its report */
-    uint32_t failed;   /* self-tests */
     uint64_t missing, lost;
     int64_t lag_ms;
+    unsigned cut;    /* bit i: it reports no link to node i */
+    uint32_t failed; /* self-tests */
+    enum condition_code problem;
+    bool standby, no_clients, no_lead, is_0_8;
 };
 
 #define OK                                                                                                             \
