@@ -495,6 +495,7 @@ def members(s, n1, n2, n3, n4):
     n3.kill()
     if s.has("json mailctl status .problems -> array"):
         s.ctl("status", 1, "a voter is down", until=lambda data: data["problems"])
+        s.ctl("cluster health", when="a voter is down", until=lambda data: data["problems"])
         poll(lambda: parsed(n1.request("/status.json")[2]), lambda page: page["problems"])
         routes(s, n1, ["/status.json"])
     s.ctl("node ok-to-stop", 1, "a voter is down")
