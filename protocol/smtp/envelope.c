@@ -310,11 +310,8 @@ static void recipient_accept(struct smtp *m, const struct candidate *c, const st
 {
     if (m->tx.is_proxied) {
         smtp_recipient_defer(m, slice_str(c->path.address), SMTP_OTHER_CLUSTER);
-    } else if (smtp_link_is_outdated(m, slice_str(c->path.address))) {
-        const struct slice refused = slice_str(c->path.address);
-        size_t said = buf_len(&m->session.out);
-        smtp_reply(m, 550, "5.7.17", "<%s>: Recipient address rejected: Mailbox owner has changed", c->path.address);
-        smtp_refusal_tell(m, said, &refused, 1);
+    } else if (smtp_link_refuses_outdated(m, slice_str(c->path.address))) {
+        return;
     } else if (!smtp_traffic(m, TRAFFIC_RECIPIENT)) {
         const struct slice refused = slice_str(c->path.address);
         size_t said = buf_len(&m->session.out);

@@ -157,6 +157,7 @@ struct smtp_link {
     uint64_t cluster; /* 0: it is not */
     enum { LINK_NEW, LINK_CLIENT, LINK_QUEUED, LINK_SUBMITTED } origin;
     uint64_t *unconfirmed; /* the targets of the last delivery, until the next command */
+    int64_t heard_ms;      /* before the last reply that a queue awaits before it begins a transaction */
 };
 
 struct smtp {
@@ -286,8 +287,8 @@ void smtp_link_begin(struct smtp *m, struct slice line);
 bool smtp_is_from_outside(const struct smtp *m); /* on the SMTP port, here or at a paired cluster */
 bool smtp_link_vouches(const struct smtp *m);    /* for the envelope sender */
 bool smtp_link_is_queue(const struct smtp *m);   /* the client is a paired cluster's queue */
-/* Is this queued mail for an earlier owner of the recipient's address? */
-bool smtp_link_is_outdated(const struct smtp *m, struct slice recipient);
+/* Replies and returns true if this is queued mail that is, or may be, for an earlier owner of the recipient's address. */
+bool smtp_link_refuses_outdated(struct smtp *m, struct slice recipient);
 /* Is it a submission whose From nobody has verified? After smtp_screen_authors_read. */
 bool smtp_link_needs_check(const struct smtp *m, struct slice header);
 struct sender_verdict smtp_link_verdict(const struct smtp *m);

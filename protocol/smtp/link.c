@@ -7,6 +7,7 @@
 #include "protocol/smtp/internal.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 
 /* These words go into Received. */
 static bool word_take(struct slice *line, char *out, size_t size)
@@ -45,6 +46,7 @@ void smtp_link_begin(struct smtp *m, struct slice line)
 {
     struct slice origin = slice_eq(slice_word(&line), SLICE_LITERAL("XLINK")) ? slice_word(&line) : SLICE_LITERAL("");
     bool is_lmtp = slice_eq(origin, SLICE_LITERAL("lmtp"));
+    m->link.heard_ms = smtp_now_ms(m);
     if (slice_eq(origin, SLICE_LITERAL("queued")))
         m->link.origin = LINK_QUEUED;
     else if (slice_eq(origin, SLICE_LITERAL("submitted")))
@@ -74,12 +76,27 @@ bool smtp_link_is_queue(const struct smtp *m)
     return m->link.origin == LINK_QUEUED || m->link.origin == LINK_SUBMITTED;
 }
 
-bool smtp_link_is_outdated(const struct smtp *m, struct slice recipient)
+/* The peer measured the message's age after link.heard_ms, and the command may have been in transit ever since. If the owner
+ * changed within that span, the next attempt dates the message better. */
+bool smtp_link_refuses_outdated(struct smtp *m, struct slice recipient)
 {
     struct backend *b = m->session.backend;
     const struct smtp_origin *o = &m->tx.params.origin;
-    return smtp_link_is_queue(m) &&
-           b->delivery->paired->has_new_owner(b, m->link.cluster, recipient, o->age_ms, o->is_forward);
+    const int64_t transit_ms = smtp_now_ms(m) - m->link.heard_ms;
+    const size_t said = buf_len(&m->session.out);
+    int64_t oldest_ms;
+    if (transit_ms < 0 || ckd_add(&oldest_ms, o->age_ms, transit_ms))
+        oldest_ms = o->age_ms;
+    if (!smtp_link_is_queue(m) ||
+        !b->delivery->paired->has_new_owner(b, m->link.cluster, recipient, oldest_ms, o->is_forward))
+        return false;
+    if (b->delivery->paired->has_new_owner(b, m->link.cluster, recipient, o->age_ms, o->is_forward))
+        smtp_reply(m, 550, "5.7.17", "<%.*s>: Recipient address rejected: Mailbox owner has changed", (int)recipient.n,
+                   recipient.p);
+    else
+        smtp_reply(m, 451, "4.7.17", "Mailbox owner has just changed, try again later");
+    smtp_refusal_tell(m, said, &recipient, 1);
+    return true;
 }
 
 /* No reader can find another author. */
@@ -127,6 +144,7 @@ struct sender_verdict smtp_link_verdict(const struct smtp *m)
  * have unique trace fields, so an identical one is always a retry. */
 void smtp_link_delivered(struct smtp *m)
 {
+    m->link.heard_ms = smtp_now_ms(m);
     if (m->link.origin != LINK_CLIENT)
         return;
     m->link.unconfirmed = m->targets;

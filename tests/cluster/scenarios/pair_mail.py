@@ -316,6 +316,18 @@ def next_owner(a, b, link):
     drain(a)
     b.report(user, "wanted")
 
+    link.silence()  # nor must the time for which MAIL is in transit on an open connection
+    a.send("in transit", ANN, user, user=ANN)
+    time.sleep(1)
+    b.ctl("user", "remove", user, "--yes")
+    b.user(user)
+    link.heal()
+    drain(a)
+    same(b.inbox(user, "in transit"), [], "the next owner's mail")
+    a.report(ANN, "in transit", b"5.7.17")
+    wait_for(lambda: user not in b.ctl("pair", "list").stdout, 60, "the removal does not arrive")
+    a.ctl("alias", "add", alias, user)
+
     b.ctl("user", "remove", user, "--yes")
     wait_for(lambda: user not in a.ctl("alias", "show", alias).stdout, 30, "the alias keeps the removed user")
     last = json.loads(b.ctl("user", "removed", "list", "--json").stdout)["users"][-1]
