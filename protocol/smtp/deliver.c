@@ -257,7 +257,7 @@ static struct verdict verdict_of(int status)
     case ERR_NOTFOUND:
         return (struct verdict){450, "4.2.0", "Mailbox was removed during delivery, try again"};
     case ERR_BUSY: /* only when it goes elsewhere */
-        return (struct verdict){450, "4.7.1", "Hourly recipient limit exceeded, try again later"};
+        return (struct verdict){450, "4.7.1", "Hourly or daily recipient limit exceeded, try again later"};
     case ERR_DENIED: /* the account was stopped a moment ago */
         return (struct verdict){550, "5.7.1", SMTP_STOPPED};
     default:

@@ -66,6 +66,11 @@ static uint64_t sent_of(struct store *s, struct attribute_owner domain)
     return domain_sent_parse(value_of(s, domain, DOMAIN_SENT), s->st.time_ms);
 }
 
+uint64_t domain_rate(struct store *s, struct slice address)
+{
+    return number_of(s, owner_of(s, address), DOMAIN_RATE);
+}
+
 int domain_rate_check(struct store *s, struct slice address, size_t recipients, const char **why_r)
 {
     struct attribute_owner domain = owner_of(s, address);
@@ -114,6 +119,11 @@ static uint64_t users_count(struct store *s, struct attribute_owner domain, uint
     if (domain_rename_get(batch_reader(s), &rename) && slice_eq(rename.to, domain.name))
         n += users_scan(s, rename.from, max - n);
     return n;
+}
+
+bool domain_has_several_users(struct store *s, struct slice address)
+{
+    return users_count(s, owner_of(s, address), 2) > 1;
 }
 
 static void users_put(struct store *s, struct attribute_owner domain, uint64_t n)

@@ -12,9 +12,11 @@ bool domain_suspended(struct store *s, struct slice address);
 /* The same for an envelope sender, which may be any text. */
 bool domain_of_sender_suspended(struct store *s, struct slice sender);
 
+uint64_t domain_rate(struct store *s, struct slice address);                                         /* DOMAIN_RATE */
 int domain_rate_check(struct store *s, struct slice address, size_t recipients, const char **why_r); /* ERR_BUSY */
 void domain_rate_count(struct store *s, struct slice address, size_t recipients);
 
+bool domain_has_several_users(struct store *s, struct slice address);
 /* Is there room for one more user? ERR_QUOTA if not. */
 int domain_users_check(struct store *s, struct slice address, const char **why_r);
 /* Call these before the address record is written or deleted. */

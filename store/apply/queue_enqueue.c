@@ -1,5 +1,5 @@
 #include "base/order.h"
-#include "store/apply/domain_limits.h"
+#include "store/apply/sending_rate.h"
 #include "store/apply/submission_state.h"
 #include "store/quarantine.h"
 
@@ -7,8 +7,7 @@
 
 /* A message enters the queue: Deliver.enqueue, checked whole before anything changes. */
 
-enum { RATE_DEFAULT = 2000, FLAGS_KNOWN = 255, NOTIFY_KNOWN = 15 };
-static const int64_t hour_ms = 3600 * 1000;
+enum { FLAGS_KNOWN = 255, NOTIFY_KNOWN = 15 };
 
 /* Addresses and texts come from clients: the proposer parsed them, and here they are only kept from breaking lines. */
 static bool text_valid(const char *text, size_t min, size_t max)
@@ -98,52 +97,6 @@ int queue_legs_check(struct store *s, const Merlion__Enqueue *q, size_t *recipie
     return destinations_differ(s, q) ? 0 : ERR_INVALID;
 }
 
-/* ---- the rate of an account, over the whole cluster ---- */
-
-static uint64_t rate_max(struct store *s)
-{
-    struct slice v, text;
-    uint64_t max;
-    if (!batch_get(s, TABLE_SETTING, SLICE_LITERAL("queue.rate"), &v) || !record_bytes_read(v, &text) ||
-        slice_u64(slice_trim(text), UINT32_MAX, &max))
-        return RATE_DEFAULT;
-    return max;
-}
-
-/* Those of this hour; state time, so all replicas see the same hour. */
-static struct queue_rate_record rate_get(struct store *s, uint64_t account)
-{
-    struct key k;
-    struct slice v;
-    uint64_t hour = (uint64_t)(s->st.time_ms / hour_ms);
-    struct queue_rate_record r = {0};
-    if (batch_get(s, TABLE_QUEUE_RATE, key_u64(&k, account), &v) && !record_queue_rate_read(v, &r))
-        batch_fail(s, ERR_CORRUPT, "queue_rate", 0);
-    if (r.hour != hour)
-        r = (struct queue_rate_record){.hour = hour};
-    return r;
-}
-
-static int rate_check(struct store *s, uint64_t account, size_t recipients)
-{
-    uint64_t max = rate_max(s);
-    return max && rate_get(s, account).recipients + recipients > max ? ERR_BUSY : 0;
-}
-
-static void rate_count(struct store *s, uint64_t account, size_t recipients)
-{
-    struct key k;
-    struct queue_rate_record r = rate_get(s, account);
-    if (rate_max(s) == 0)
-        return;
-    r.recipients += (uint32_t)recipients;
-    struct buf *b = batch_value(s);
-    record_queue_rate_write(b, &r);
-    batch_put(s, TABLE_QUEUE_RATE, key_u64(&k, account), buf_slice(b));
-}
-
-/* ---- */
-
 int envelope_check(const struct store *s, const Merlion__Deliver *d, const Merlion__Enqueue *q, const char **why_r)
 {
     uint32_t flags_known = FLAGS_KNOWN | (s->st.format >= STORE_FORMAT_DURABLE ? QUEUE_RELAYED : 0);
@@ -170,11 +123,7 @@ int enqueue_check(struct store *s, const Merlion__Deliver *d, bool metered, cons
     *why_r = "no such account";
     if (q->account && !batch_account(s, q->account))
         return deliver_is_release(s, d) ? 0 : ERR_NOTFOUND;
-    *why_r = "too many recipients in an hour";
-    if (!q->account)
-        return 0;
-    rc = rate_check(s, q->account, recipients);
-    return rc ? rc : domain_rate_check(s, batch_account(s, q->account)->r.address, recipients, why_r);
+    return q->account ? sending_rate_check(s, batch_account(s, q->account), recipients, why_r) : 0;
 }
 
 bool queue_holder_read(const Merlion__QueueHolder *in, struct queue_holder *h)
@@ -282,10 +231,8 @@ uint64_t enqueue_run(struct store *s, const Merlion__Deliver *d, Merlion__Result
     size_t recipients = 0;
     for (size_t n = 0; n < q->n_legs; n++)
         recipients += q->legs[n]->n_recipients;
-    if (q->account && batch_account(s, q->account)) {
-        rate_count(s, q->account, recipients);
-        domain_rate_count(s, batch_account(s, q->account)->r.address, recipients);
-    }
+    if (q->account && batch_account(s, q->account))
+        sending_rate_count(s, batch_account(s, q->account), recipients);
     *references += item && quarantined ? 2 : 1;
     return item ? item : quarantined;
 }

@@ -152,8 +152,18 @@ bool shared_name_split(struct slice name, struct slice *address_r, struct slice 
     return slice_find(*address_r, '@') < address_r->n;
 }
 
-bool address_is_postmaster(struct slice address)
+static bool local_part_is(struct slice address, const char *name)
 {
     struct slice local = slice_first(address, slice_find(address, '@'));
-    return slice_ieq(slice_first(local, slice_find(local, '+')), SLICE_LITERAL("postmaster"));
+    return slice_ieq(slice_first(local, slice_find(local, '+')), slice_str(name));
+}
+
+bool address_is_postmaster(struct slice address)
+{
+    return local_part_is(address, "postmaster");
+}
+
+bool address_is_abuse(struct slice address)
+{
+    return local_part_is(address, "abuse");
 }

@@ -27,5 +27,6 @@ bool shared_name_split(struct slice name, struct slice *address_r, struct slice 
 struct slice ascii_lower(struct arena *a, struct slice in);
 /* In any domain or none, with a +detail or without. */
 bool address_is_postmaster(struct slice address);
+bool address_is_abuse(struct slice address);
 
 #endif

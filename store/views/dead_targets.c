@@ -12,7 +12,8 @@ static bool is_known(struct store_view *v, struct arena *a, struct slice address
 {
     struct address_record r;
     return address_find(v, address, &r) || store_domain_place(v, address_domain(address)) != DOMAIN_HERE ||
-           address_is_postmaster(address) || store_old_server_takes(v, store_address_primary(v, a, address));
+           address_is_postmaster(address) || address_is_abuse(address) ||
+           store_old_server_takes(v, store_address_primary(v, a, address));
 }
 
 bool store_target_is_dead(struct store_view *v, struct slice alias, struct slice target)

@@ -2,6 +2,7 @@
 #include "store/domain_limits.h"
 
 #include "store/hidden.h"
+#include "store/sending_limit.h"
 #include "store/tables/text.h"
 #include "store/views/address.h"
 
@@ -110,4 +111,12 @@ bool store_domain_usage_step(struct store_view *v, struct slice domain, struct s
         return true;
     u->old_name_done = true;
     return name_scan(v, domain, u, &addresses);
+}
+
+bool store_domain_has_several_users(struct store_view *v, struct slice primary_domain)
+{
+    struct store_domain_usage u = {};
+    while (u.users < 2 && store_domain_usage_step(v, primary_domain, &u, 8))
+        continue;
+    return u.users > 1;
 }

@@ -19,7 +19,7 @@
 #include <stdlib.h>
 
 /* Who gets mail for an address. Looked up in this order: the address itself (user or alias), without its detail (RFC
- * 5233 user+detail), postmaster, the domain's old server or else its catch-all. Who may send as the address is sender.c's
+ * 5233 user+detail), postmaster, the domain's old server or else its catch-all; for abuse@, then its postmaster. Who may send as the address is sender.c's
  * alone. An address in a domain alias is first replaced with its spelling in the primary domain.
  *
  * A list may lead to everybody in a company by way of others, so it is walked in steps, with what is still to be done on a
@@ -37,6 +37,7 @@ enum step_kind {
     STEP_TARGETS,    /* an alias's: `at` is the next one */
     STEP_POSTMASTER, /* what the address itself led to is through */
     STEP_EVERYONE,   /* the users of a domain, behind this address or from "@domain" on */
+    STEP_ABUSE,      /* what abuse@ led to is through */
     STEP_SETTING,    /* and whom the setting names */
 };
 struct step {
@@ -357,6 +358,8 @@ static void look_up(struct store_list *l, struct store_view *v, struct slice add
         return;
     }
     l->journaled = l->journaled || journal_scope_has(&l->journal, address);
+    if (!l->wanted && l->watched.n == 0 && address_is_abuse(address))
+        step_push(l, STEP_ABUSE, address);
     if (l->wanted) {
         name_look_up(l, v, address);
     } else if (address_is_postmaster(address)) {
@@ -380,15 +383,38 @@ static bool postmaster_keep(struct store_list *l, struct store_view *v, uint64_t
     return true;
 }
 
+static bool has_found_since(const struct store_list *l, const struct step *s)
+{
+    return l->found > s->before || (l->again > s->again && l->found > 0); /* who has it already, maybe */
+}
+
+static bool was_denied_since(const struct store_list *l, const struct step *s)
+{
+    return l->denied > s->denied || (l->again > s->again && l->denied > 0);
+}
+
+/* RFC 2142 section 4. */
+static void abuse_go_on(struct store_list *l, struct store_view *v, const struct step *s)
+{
+    if (has_found_since(l, s) || was_denied_since(l, s))
+        return;
+    struct buf postmaster = {};
+    buf_append_str(&postmaster, "postmaster@");
+    buf_append_slice(&postmaster, address_domain(slice_make(s->text, s->n)));
+    l->no_first_user = true;
+    look_up(l, v, buf_slice(&postmaster));
+    buf_close(&postmaster);
+}
+
 /* RFC 5321 4.5.1: mail for postmaster is taken within the allowance over quota. But mail that the domain's own postmaster list
  * refuses is not for the cluster's postmaster to read. */
 static void postmaster_go_on(struct store_list *l, struct store_view *v, const struct step *s)
 {
     struct slice address = slice_make(s->text, s->n), domain = address_domain(address), value, named;
-    bool somebody = l->found > s->before || (l->again > s->again && l->found > 0); /* who has it already, maybe */
+    bool somebody = has_found_since(l, s);
     bool takes_any_user = !l->no_first_user && store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS;
     if (s->kind == STEP_POSTMASTER && !somebody) {
-        if (l->denied > s->denied || (l->again > s->again && l->denied > 0))
+        if (was_denied_since(l, s))
             return;
         step_push(l, STEP_SETTING, address);
         if (store_setting_get(v, SLICE_LITERAL("postmaster"), &value) == 0 && address_check(&l->arena, value, &named) &&
@@ -429,6 +455,8 @@ static void step_run(struct store_list *l, struct store_view *v)
         l->next = s->below;
     if (s->kind == STEP_EVERYONE)
         everyone_go_on(l, v, slice_make(s->text, s->n));
+    else if (s->kind == STEP_ABUSE)
+        abuse_go_on(l, v, s);
     else if (s->kind != STEP_TARGETS)
         postmaster_go_on(l, v, s);
     else if (target.n)

@@ -2,6 +2,8 @@
 #include "base/err.h"
 #include "store/domain_limits.h"
 #include "store/hidden.h"
+#include "store/safe_defaults.h"
+#include "store/sending_limit.h"
 #include "tests/sim/hosted.h"
 
 #include <stdio.h>
@@ -17,6 +19,23 @@ static struct domain {
     uint64_t accounts[HOSTED_LOCALS];
     bool hidden[HOSTED_LOCALS];
 } domains[HOSTED_DOMAINS + 1];
+
+static struct sender {
+    uint64_t account;
+    struct sending_limit own;
+    uint64_t in_hour, in_day;
+    int64_t hour, day;
+} senders[1024];
+
+static struct sender *sender_of(uint64_t account)
+{
+    struct sender *s = senders;
+    while (s->account && s->account != account)
+        s++;
+    ENSURE(s + 1 < senders + sizeof senders / sizeof *senders);
+    s->account = account;
+    return s;
+}
 
 /* Of a name or an address; NULL: none of ours. */
 static struct domain *domain_of(const char *text)
@@ -154,20 +173,45 @@ static uint64_t sent_of(const struct domain *d)
     return d->hour == model.time_ms / HOUR_MS ? d->sent : 0;
 }
 
+static int own_limit_set(const Merlion__AttributeChange *c)
+{
+    if (check_format() < STORE_FORMAT_ATTRIBUTES)
+        return ERR_VERSION;
+    if (!domain_of_account(c->owner->account))
+        return ERR_NOTFOUND;
+    sender_of(c->owner->account)->own = sending_limit_parse(slice_make(c->value.data, c->value.len));
+    return 0;
+}
+
+/* No history reaches queue.rate. */
 static int submit(const Merlion__Deliver *m)
 {
     struct domain *d = domain_of_account(m->submitter);
     if (!d || d->suspended)
         return ERR_DENIED;
-    if (d->rate == 0)
-        return 0;
-    uint64_t sent = sent_of(d);
+    struct sender *s = sender_of(m->submitter);
+    const bool shares = check_format() >= STORE_FORMAT_SAFE_DEFAULTS;
+    const struct sending_limit own = shares ? s->own : (struct sending_limit){};
+    const int64_t hour = model.time_ms / HOUR_MS;
+    uint64_t n = 0;
     for (size_t i = 0; i < m->enqueue->n_legs; i++)
-        sent += m->enqueue->legs[i]->n_recipients;
-    if (sent > d->rate)
+        n += m->enqueue->legs[i]->n_recipients;
+    const uint64_t in_hour = n + (s->hour == hour ? s->in_hour : 0), in_day = n + (s->day == hour / 24 ? s->in_day : 0);
+    const uint64_t reserved = users_of(d) < 2 ? 0 : own.hourly ? d->rate / 10 : d->rate / 2;
+    const bool is_in_domain = d->rate && (own.by_domain || own.hourly + d->rate / 10 <= d->rate);
+    if ((own.hourly && in_hour > own.hourly) || (own.daily && in_day > own.daily) ||
+        (is_in_domain && (sent_of(d) + n > d->rate || (shares && in_hour + reserved > d->rate))))
         return ERR_BUSY;
-    d->sent = sent;
-    d->hour = model.time_ms / HOUR_MS;
+    s->in_hour = in_hour;
+    s->hour = hour;
+    if (own.daily) {
+        s->in_day = in_day;
+        s->day = hour / 24;
+    }
+    if (is_in_domain) {
+        d->sent = sent_of(d) + n;
+        d->hour = hour;
+    }
     return 0;
 }
 
@@ -175,7 +219,9 @@ bool model_hosted_run(const struct run *run)
 {
     const Merlion__Command *c = run->c;
     int status;
-    if (c->op_case == MERLION__COMMAND__OP_ATTRIBUTES_SET)
+    if (c->op_case == MERLION__COMMAND__OP_ATTRIBUTES_SET && c->attributes_set->changes[0]->owner->account)
+        status = own_limit_set(c->attributes_set->changes[0]);
+    else if (c->op_case == MERLION__COMMAND__OP_ATTRIBUTES_SET)
         status = attribute_set(c->attributes_set->changes[0]);
     else if (c->op_case == MERLION__COMMAND__OP_DOMAIN_ADD && domain_of(c->domain_add->name))
         status = domain_add(domain_of(c->domain_add->name));

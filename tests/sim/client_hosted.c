@@ -1,6 +1,7 @@
 /* Sessions that set the limits of domains, and add, remove and move their users. Names are drawn blindly, so many are refused. */
 #include "store/domain_limits.h"
 #include "store/queue.h"
+#include "store/sending_limit.h"
 #include "tests/sim/client.h"
 #include "tests/sim/hosted.h"
 
@@ -33,6 +34,22 @@ static void attribute_set(struct client *c)
     attributes_command_add(&arena, attributes_command(&arena, &command), owner_domain(slice_str(domain)),
                            slice_str(choices[i].name), slice_str(choices[i].values[sim_below(3)]));
     client_propose(c, &command, NULL);
+    arena_close(&arena);
+}
+
+static void own_limit_set(struct client *c)
+{
+    static const char *const values[] = {"", "", "2 0 1", "20 0 0", "20 0 1", "0 4 0"};
+    struct arena arena = {};
+    Merlion__Command command;
+    const unsigned domain = (unsigned)sim_below(HOSTED_DOMAINS);
+    const uint64_t account = model_hosted_account(domain, (unsigned)sim_below(HOSTED_LOCALS));
+    if (account == 0 || hosted_hides())
+        return;
+    attributes_command_add(&arena, attributes_command(&arena, &command), owner_account(account),
+                           SLICE_LITERAL(USER_SENDING_LIMIT),
+                           slice_str(values[sim_below(sizeof values / sizeof *values)]));
+    client_propose(c, &command, nullptr);
     arena_close(&arena);
 }
 
@@ -139,9 +156,9 @@ void client_hosted_wait(struct client *c, Merlion__Deliver *d, struct waiting_en
 
 void client_hosted(struct client *c)
 {
-    static void (*const acts[])(struct client *) = {attribute_set, attribute_set,   attribute_set,  domain_add,
-                                                    user_add,      user_add,        user_add,       user_remove,
-                                                    user_rename,   waiting_deliver, waiting_deliver};
+    static void (*const acts[])(struct client *) = {attribute_set, attribute_set,   attribute_set,   domain_add,
+                                                    user_add,      user_add,        user_add,        user_remove,
+                                                    user_rename,   waiting_deliver, waiting_deliver, own_limit_set};
     if (hosted_hides() && sim_chance(200000))
         user_activate(c);
     else

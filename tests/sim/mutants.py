@@ -264,6 +264,8 @@ MUTANTS = {
                                     "users_count(s, domain, max + 1) <= max)")],
     "moved-user-still-counted": [("store/apply/op_user_rename.c", "        domain_users_remove(s, t.from);\n", "")],
     "domain-rate-not-summed": [("store/apply/domain_limits.c", "sent_of(s, domain) + recipients <= max", "recipients <= max")],
+    "one-user-takes-domain-rate": [("store/apply/sending_rate.c", "&& domain_has_several_users(s, a->r.address)", "&& false")],
+    "daily-limit-not-summed": [("store/apply/sending_rate.c", "exceeds(u.today + recipients,", "exceeds(recipients,")],
     "suspended-domain-sends": [("store/apply/op_mail.c", "if (submitter && domain_suspended(", "if (false && domain_suspended(")],
     "full-domain-stores": [("store/apply/quota.c", "return bytes || n ? domain_storage_check(", "return false ? domain_storage_check(")],
     # Format 5: hidden accounts (plan.hosted).

@@ -48,6 +48,7 @@ STEPS_OF = {
     "node/": "confined planned-move upgrade-stopped",
     "node/admin/": "api-roles http-api operator",
     "node/identity/access/": "access-* api-roles api-tokens personal-tokens",
+    "node/admin/accounts/user_limit": "sending-limits",
     "node/admin/accounts/": "accounts dav-groups dav-sharing leavers rename sender-policy shared stolen-account user-settings",
     "node/admin/audit/": "trace audit lifecycle",
     "node/admin/bulk/": "accounts api-bulk api-streams pruning restrictions",

@@ -4,6 +4,7 @@
 #include "node/admin/accounts/rooms.h"
 #include "node/admin/accounts/sender_policy.h"
 #include "node/admin/accounts/shared_mailbox.h"
+#include "node/admin/accounts/user_limit.h"
 #include "node/admin/bulk/apply_hosted.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/directory/directory.h"
@@ -18,6 +19,7 @@
 #include "node/identity/auth/protocols.h"
 #include "protocol/admin/display_name.h"
 #include "store/domain_limits.h"
+#include "store/sending_limit.h"
 
 static const char *protocol_read(const char *given, struct buf *out)
 {
@@ -121,6 +123,8 @@ const struct attribute_field attribute_fields[] = {
     {"max_users", SCOPE_DOMAIN, DOMAIN_MAX_USERS, .value_read = hosted_max_users_read,
      .value_write = hosted_count_write, .before_users = true},
     {"rate", SCOPE_DOMAIN, DOMAIN_RATE, .value_read = hosted_rate_read, .value_write = hosted_count_write},
+    {"sending_limit", SCOPE_USER, USER_SENDING_LIMIT, .value_read = user_limit_field_read,
+     .value_write = user_limit_field_write, .objection = user_limit_field_objection},
     {"suspended", SCOPE_DOMAIN, DOMAIN_SUSPENDED, .value_read = hosted_suspended_read, .notify = true,
      .loosens = suspension_loosens, .command = "domain resume"},
     {"senders", SCOPE_ALIAS, ATTRIBUTE_LIST_SENDERS, .value_read = list_senders_field_read, .value_write = admin_texts,

@@ -70,7 +70,7 @@ static struct slice own_literal_strip(struct slice address)
     return inside_machine(text) ? SLICE_LITERAL("postmaster") : address;
 }
 
-/* mailctl domain suspend --defer-mail. RFC 5321 4.5.1: the postmaster stays reachable. */
+/* mailctl domain suspend --defer-mail. RFC 5321 4.5.1: the postmaster stays reachable, and so does abuse@. */
 static bool is_deferred(struct store_view *v, struct slice address)
 {
     struct arena arena = {0};
@@ -79,6 +79,7 @@ static bool is_deferred(struct store_view *v, struct slice address)
     if (store_attributes_in_use(v, OWNER_DOMAIN) && store_address_form(&arena, address, &canonical)) {
         size_t at = slice_find(canonical, '@');
         deferred = !slice_eq(slice_first(canonical, at), SLICE_LITERAL("postmaster")) &&
+                   !slice_eq(slice_first(canonical, at), SLICE_LITERAL("abuse")) &&
                    store_domain_suspension(v, slice_from(canonical, at + 1)) == DOMAIN_SUSPENDED_DEFER;
     }
     arena_close(&arena);

@@ -92,6 +92,7 @@ EXPECTED = {
     "user remove": ("D", GONE), "user rename": ("D", {"old": "$gone", "new": "new@$domain"}), "user name": ("DU", {**USER, "name": "N"}),
     "user quota": ("DH", {**USER, "quota": 1 << 30}), "user protocols": ("D", {**USER, "pop3": "default"}),
     "user networks": ("D", {**USER, "pop3": ["default"]}), "user networks show": ("DHA=", USER),
+    "user limit": ("D", {**USER, "daily": 0}), "user limit show": ("DHA=", USER),
     "user protocols show": ("DHA=", USER), "user app-password policy show": ("DHAU=", {"scope": "$user"}),
     "user leave": ("D", GONE), "user reinstate": ("D", USER), "user old-login": ("D", {**USER, "off": True}),
     "user lock": ("DH", GONE), "user unlock": ("DH", USER),

@@ -73,8 +73,8 @@ def exported(u, *kinds):
 
 PARTS = {
     "profile": Part(lambda u: (u.ctl("user name", "Ann Tan"), u.ctl("user protocols", "--pop3", "off"),
-                               u.ctl("user networks", "--pop3", "192.0.2.0/24")),
-                    lambda u: pick(exported(u, "user"), "name", "protocols", "networks", "quota")),
+                               u.ctl("user networks", "--pop3", "192.0.2.0/24"), u.ctl("user limit", "--hourly", "3000")),
+                    lambda u: pick(exported(u, "user"), "name", "protocols", "networks", "quota", "sending_limit")),
     "credentials": Part(lambda u: u.ctl("user app-password add", "Phone"),
                         lambda u: pick(u.ctl("user app-password list")["app_passwords"], "name"), secured=True),
     "roles": Part(lambda u: u.ctl("role grant", "helpdesk", "--domain", DOMAIN),

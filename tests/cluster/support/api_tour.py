@@ -95,6 +95,8 @@ def users(api):
     api.call("user quota", quota="2G", messages="default", **ann)
     api.call("user retention", days=30, **ann)
     api.call("user protocols", pop3="off", **ann)
+    api.call("user limit", hourly=3000, daily=6000, **ann)
+    api.call("user limit show", **ann)
     api.call("user networks", pop3=["192.0.2.0/24"], **ann)
     api.call("user networks show", **ann)
     api.call("user vacation", text="Away", subject="Away", until="2099-01-08", **ann)

@@ -245,7 +245,7 @@ static void mixed_outcomes(void **state)
         int status;
         const char *reply;
     } cases[] = {
-        {ERR_BUSY, "450 4.7.1 Hourly recipient limit exceeded, try again later\r\n"},
+        {ERR_BUSY, "450 4.7.1 Hourly or daily recipient limit exceeded, try again later\r\n"},
         {ERR_UNAVAILABLE, "451 4.3.0 …"},
     };
     struct fixture f;

@@ -31,7 +31,7 @@ static const char moved_attributes[] =
     "suspended web.generation limit.quota limit.user_quota limit.users limit.rate usage.bytes usage.sent "
     "directory.ldap directory.oidc directory.failing directory.hold branding.company branding.logo totp-required "
     "spoofing spoofing-except impostors impostors-except phishing-reports former-owner/* list.id group-share/* "
-    "deleted-folder/*";
+    "limit.sending usage.today deleted-folder/*";
 static const char staying_attributes[] = "one-time-link web.logins directory.passwords usage.users user-changes move.* "
                                          "migration.job migration.enroll migration.user/* migration.left/* "
                                          "migration.report/* "

@@ -1,5 +1,7 @@
 /* Limits, suspension and usage of domains. qx_open makes the domain x.org and its user u@x.org. */
 #include "store/domain_limits.h"
+#include "store/safe_defaults.h"
+#include "store/sending_limit.h"
 #include "tests/unit/store/support_attributes.h"
 #include "tests/unit/store/support_queue.h"
 
@@ -8,16 +10,25 @@ enum { U = 1, ANN, EVE, HOUR_MS = 3600 * 1000 };
 static struct qx q;
 static struct fx *const f = &q.f;
 
-static int setup(void **state)
+static int setup_in(uint32_t format)
 {
-    (void)state;
     qx_open(&q);
-    fx_format(f, STORE_FORMAT_ATTRIBUTES);
+    fx_format(f, format);
     fx_domain(f, "y.org", NULL);
     assert_int_equal(fx_user(f, "ann@x.org", 0), ANN);
     assert_int_equal(fx_user(f, "eve@y.org", 0), EVE);
     assert_int_equal(fx_alias(f, "info@x.org", "ann@x.org", NULL), 0);
     return 0;
+}
+
+static int setup(void **)
+{
+    return setup_in(STORE_FORMAT_ATTRIBUTES);
+}
+
+static int setup_with_shares(void **)
+{
+    return setup_in(STORE_FORMAT_SAFE_DEFAULTS);
 }
 
 static int teardown(void **state)
@@ -157,6 +168,67 @@ static void sending_is_limited(void **state)
     assert_int_equal(submit(U, "u@x.org", "a.org:1,2,3"), 0);
 }
 
+static void a_user_gets_half_of_the_domain(void **)
+{
+    f->time_ms += HOUR_MS - f->time_ms % HOUR_MS;
+    assert_int_equal(fx_setting(f, "queue.rate", "0", false), 0);
+    set("x.org", DOMAIN_RATE, "4");
+    set("y.org", DOMAIN_RATE, "4");
+    assert_int_equal(submit(U, "", "a.org:1,2"), 0);
+    assert_int_equal(submit(U, "", "a.org:1"), ERR_BUSY);
+    assert_int_equal(submit(ANN, "", "a.org:1,2"), 0);
+    assert_int_equal(fx_alias(f, "info@y.org", "eve@y.org", NULL), 0);
+    assert_int_equal(submit(EVE, "", "a.org:1,2,3,4"), 0); /* the only user */
+    assert_int_equal(submit(EVE, "", "a.org:1"), ERR_BUSY);
+}
+
+static void own_limits_count_by_hour_and_day(void **)
+{
+    const int64_t day_ms = INT64_C(24) * HOUR_MS;
+    f->time_ms += day_ms - f->time_ms % day_ms;
+    assert_int_equal(fx_setting(f, "queue.rate", "1", false), 0);
+    set("x.org", DOMAIN_RATE, "2");
+    set("2", USER_SENDING_LIMIT, "4 6 0");
+    assert_int_equal(submit(ANN, "", "a.org:1,2,3,4"), 0);
+    assert_int_equal(submit(ANN, "", "a.org:1"), ERR_BUSY);
+    assert_int_equal(submit(U, "", "a.org:1"), 0);
+    f->time_ms += INT64_C(23) * HOUR_MS;
+    assert_int_equal(submit(ANN, "", "a.org:1,2,3"), ERR_BUSY);
+    assert_string_equal(f->result->text, "too many recipients in a day");
+    assert_int_equal(submit(ANN, "", "a.org:1,2"), 0);
+    f->time_ms += HOUR_MS;
+    assert_int_equal(submit(ANN, "", "a.org:1,2,3,4"), 0);
+}
+
+static void hourly_limits_combine(void **)
+{
+    static const struct {
+        const char *own;
+        uint64_t queue_rate, domain_rate, alone, with_colleagues;
+        bool is_extra;
+    } rows[] = {
+        {"", 2000, 0, 2000, 2000, false},
+        {"", 0, 0, 0, 0, false},
+        {"", 2000, 500, 500, 250, false},
+        {"", 100, 500, 100, 100, false},
+        {"", 0, 1, 1, 1, false},
+        {"0 50 0", 2000, 500, 500, 250, false},
+        {"450 0 0", 100, 500, 450, 450, false},
+        {"3000 0 0", 2000, 500, 3000, 3000, true},
+        {"3000 0 0", 2000, 0, 3000, 3000, false},
+        {"3000 0 1", 2000, 500, 500, 450, false},
+        {"3000 0 1", 2000, 5000, 3000, 3000, false},
+        {"3000 0 1", 2000, 0, 2000, 2000, false},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const struct hourly_limit limit =
+            sending_limit_hourly(sending_limit_parse(slice_str(rows[i].own)), rows[i].queue_rate, rows[i].domain_rate);
+        assert_int_equal(limit.alone, rows[i].alone);
+        assert_int_equal(limit.with_colleagues, rows[i].with_colleagues);
+        assert_int_equal(limit.is_extra, rows[i].is_extra);
+    }
+}
+
 static void suspension_stops_sending(void **state)
 {
     (void)state;
@@ -225,6 +297,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(full_domain_only_deletes, setup, teardown),
         cmocka_unit_test_setup_teardown(users_are_limited, setup, teardown),
         cmocka_unit_test_setup_teardown(sending_is_limited, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_user_gets_half_of_the_domain, setup_with_shares, teardown),
+        cmocka_unit_test_setup_teardown(own_limits_count_by_hour_and_day, setup_with_shares, teardown),
+        cmocka_unit_test(hourly_limits_combine),
         cmocka_unit_test_setup_teardown(suspension_stops_sending, setup, teardown),
         cmocka_unit_test_setup_teardown(usage_is_the_same_in_any_steps, setup, teardown),
         cmocka_unit_test_setup_teardown(limits_follow_a_domain_rename, setup, teardown),

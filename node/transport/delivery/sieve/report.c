@@ -62,7 +62,7 @@ static const char *send_failure(int status)
     case ERR_EXISTS:
         return SIEVE_ALREADY_ANSWERED;
     case ERR_BUSY:
-        return "the hourly recipient limit of the user (queue.rate) or of the domain is reached";
+        return "the recipient limit of the user (queue.rate, mailctl user limit) or of the domain is reached";
     case ERR_DENIED:
         return SIEVE_MAY_NOT_SEND;
     case ERR_NOTFOUND:
