@@ -125,6 +125,10 @@ static enum ctl_exit domain_check_exit(const json_t *data)
     return json_get_int(data, "unknown") ? CTL_UNAVAILABLE : CTL_OK;
 }
 
+static const char *const access_columns[] = {
+    "user", "protocol",         "client", "credential", "given",   "owner",      "mailbox",
+    "uid",  "moved_or_deleted", "from",   "to",         "subject", "message_id", nullptr};
+
 static const struct command commands[] = {
     {"apply", .dialog = apply_file},
     {"audit dump", .run = ctl_audit_dump},
@@ -160,6 +164,7 @@ static const struct command commands[] = {
     {"status", .exit = status_exit},
     {"storage key export", .run = key_export_run, .notes_to_stderr = true},
     {"upgrade finalize", .always_previews = true},
+    {"user access messages", .csv_columns = access_columns},
     {"user export", .work = user_export_run},
     {"user import", .dialog = apply_file},
     {"user list", .limit_is_one_page = true},

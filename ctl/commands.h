@@ -17,7 +17,8 @@ struct command {
     /* Replace the request to the node. `run` prints its own result. */
     enum ctl_exit (*run)(const struct options *o);
     int (*work)(const struct options *o, json_t **data_r, struct err_detail *e);
-    const char *invalid_hint; /* for ERR_INVALID from `work` */
+    const char *invalid_hint;       /* for ERR_INVALID from `work` */
+    const char *const *csv_columns; /* with --csv, its rows are printed so (csv_rows.h) */
     /* Prints more after the result, unless --json is given. */
     void (*epilogue)(const struct options *o, const json_t *data);
     /* The exit status for the verdict of a check. Work that is partly done says so itself (protocol/admin/result.h). */

@@ -9,6 +9,7 @@
 #include "ctl/commands.h"
 #include "ctl/complete.h"
 #include "ctl/connection.h"
+#include "ctl/csv_rows.h"
 #include "ctl/file_arguments.h"
 #include "ctl/help.h"
 #include "ctl/overview.h"
@@ -335,6 +336,12 @@ enum ctl_exit ctl_data_print(const struct options *o, const json_t *data)
         char *text = json_dumps(data, JSON_INDENT(2) | JSON_ENCODE_ANY);
         buf_printf(&out, "%s\n", text ? text : "null");
         free(text);
+    } else if (command_of(o)->csv_columns && json_get_bool(o->args, "csv")) {
+        csv_head_print(command_of(o)->csv_columns);
+        csv_rows_print(command_of(o)->csv_columns, json_object_get(data, o->verb->rows));
+        show_notes(data, &out);
+        ctl_print_escaped(stderr, buf_slice(&out));
+        buf_clear(&out);
     } else {
         if (isatty(STDOUT_FILENO))
             qr_print(json_object_get(data, "qr"));

@@ -6,6 +6,7 @@
 #include "node/transport/domain/access.h"
 #include "node/transport/delivery/body_in.h"
 #include "node/core/runtime/worker_backend.h"
+#include "node/identity/auth/access_record.h"
 #include "node/identity/auth/auth.h"
 #include "node/identity/auth/guesses.h"
 #include "node/transport/delivery/answers.h"
@@ -30,6 +31,7 @@
 #include "node/frontend/tls/certificates.h"
 #include "node/core/runtime/client.h"
 #include "node/core/settings/settings.h"
+#include "protocol/session.h"
 #include "protocol/admin/tzif.h"
 #include "store/domains.h"
 
@@ -336,6 +338,14 @@ static void backend_fetched(struct backend *b, const struct backend_client *clie
     notes_fetched(worker_of(b)->services->trace, client, mailbox, uids);
 }
 
+static void backend_given(const struct session *s, enum access_act act, uint64_t mailbox,
+                          const struct given_message *messages, size_t n)
+{
+    struct access_event e = {.act = act, .mailbox = mailbox, .messages = messages, .message_n = n};
+    if (access_event_by_session(&e, s))
+        access_record(worker_of(s->backend)->services, &e);
+}
+
 static int backend_access(struct backend *b, struct slice domain, struct mail_access *a_r)
 {
     return access_of_domain(worker_of(b)->services, domain, a_r);
@@ -418,6 +428,7 @@ static const struct backend_mailbox_ops mailbox_ops = {
     .listen = backend_listen,
     .unlisten = backend_unlisten,
     .fetched = backend_fetched,
+    .given = backend_given,
     .durable_modseq = backend_durable_modseq,
     .durable_wait = backend_durable_wait,
     .setting_yes = backend_setting_yes,

@@ -161,6 +161,9 @@ static void told(void *arg, uint64_t member, struct slice bytes)
     case TELL_LIMITS:
         debts_told(n->services.limits, rest, clock_steady_ms());
         break;
+    case TELL_ACCESS:
+        trace_access_keep(n->services.trace, rest);
+        break;
     case TELL_REPACK:
         repack_claims_told(repacker_claims(n->repacker), member, rest);
         break;

@@ -10,7 +10,9 @@
 #include "node/core/cluster/names.h"
 #include "node/core/cluster/rolling_restart.h"
 #include "node/core/sandbox/parsers.h"
+#include "node/core/trace/access_log.h"
 #include "node/core/trace/audit_upload.h"
+#include "node/core/trace/trace.h"
 #include "node/frontend/listener/recheck.h"
 #include "node/frontend/tls/acme/acme.h"
 #include "node/frontend/tls/acme/served.h"
@@ -75,6 +77,12 @@ static int gossip_run(struct background_job *job)
     const int rc = crash_sync_tick(n->crash_sync);
     questions_tick(n->questions);
     return rc ? err_set(&job->error, rc, "crash records cannot be saved") : 0;
+}
+
+static int access_record_run(struct background_job *job)
+{
+    access_log_flush(trace_access_log(job->services->trace));
+    return 0;
 }
 
 static int logins_run(struct background_job *job)
@@ -196,6 +204,7 @@ void node_jobs_start(struct node *n)
 
         /* Accounts */
         {"logins", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = logins_run},
+        {"access-record", SECOND, ON_MAIN_LOOP, .calls.run = access_record_run},
         {"activity", SECOND, ON_SHARED_THREAD, NEEDS_WRITABLE | NEEDS_CLOCK | NEEDS_LEVEL | NEEDS_SPACE | NEEDS_MAINTENANCE,
          activity_writer_job, .state = activity_writer_new(s, c->hostname, n->metrics)},
         {"directory-sync", SECOND, ON_SHARED_THREAD, NEEDS_LEADER, directory_sync_job, .state = n->directory_sync},

@@ -5,6 +5,7 @@
 
 #include "base/keywords.h"
 #include "base/name_range.h"
+#include "protocol/access_act.h"
 #include "protocol/backend.h"
 
 struct backend_memory;
@@ -251,6 +252,9 @@ struct backend_mailbox_ops {
     /* Records messages that a client has fetched whole, where that changes nothing (POP3). Immediate. NULL: not recorded. */
     void (*fetched)(struct backend *b, const struct backend_client *client, uint64_t mailbox,
                     const struct uid_set *uids);
+    /* Adds messages that a session was given to the access record. Immediate. NULL: there is none. */
+    void (*given)(const struct session *s, enum access_act act, uint64_t mailbox, const struct given_message *messages,
+                  size_t n);
     /* Changes above this MODSEQ are visible, but must not be acknowledged yet: they may be in one zone only. Immediate. NULL: there
      * are none. `durable_wait` completes when all that views show now may be acknowledged, or with ERR_UNAVAILABLE. */
     uint64_t (*durable_modseq)(struct backend *b);

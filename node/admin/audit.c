@@ -4,6 +4,7 @@
 #include "base/url_password.h"
 #include "base/clock.h"
 #include "node/identity/access/access.h"
+#include "node/identity/auth/access_record.h"
 #include "node/admin/audit_rules.h"
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
@@ -380,6 +381,33 @@ void audit_call_applied(struct admin_call *c)
     c->audit.more_follows = false;
 }
 
+void audit_access_event(const struct admin_call *c, const char *protocol, struct access_event *e)
+{
+    const struct principal *p = &c->principal;
+    const struct credential credential = {.kind = p->login                ? CREDENTIAL_WEB_LOGIN
+                                                  : c->audit.self_service ? CREDENTIAL_LOCAL_PASSWORD
+                                                                          : CREDENTIAL_API_TOKEN,
+                                          .account = p->account,
+                                          .version = p->login};
+    access_event_by(e, &credential, protocol, c->address);
+    e->user = p->name;
+    if (p->local)
+        e->credential_kind = "local";
+}
+
+/* The access record has what users do to their own accounts. */
+static void own_command_record(const struct admin_call *c, struct note *n)
+{
+    const struct principal *p = &c->principal;
+    struct access_event e = {};
+    const char *subject =
+        c->request.verb->args[0].name ? admin_arg_string(&c->request, c->request.verb->args[0].name) : NULL;
+    if (!p->account || (p->role != ROLE_USER && !slice_ieq(slice_str(subject), slice_str(p->name))))
+        return;
+    audit_access_event(c, "web", &e);
+    access_record_command(c->host->services, &e, n);
+}
+
 void audit_call_end(struct admin_call *c, const char *why, const json_t *data)
 {
     const struct admin_request *r = &c->request;
@@ -405,6 +433,8 @@ void audit_call_end(struct admin_call *c, const char *why, const json_t *data)
         audit_add_limited(c->host, &n);
         return;
     }
+    if (!why)
+        own_command_record(c, &n);
     record_log(c, &n);
     trace_add_always(c->host->services->trace, &n);
 }

@@ -45,4 +45,8 @@ void audit_add_limited(const struct admin_host *host, struct note *n);
 /* Does it change a setting with a "password="? If the value is refused, any word of it may be the password. */
 bool audit_may_have_mistyped_secret(const struct admin_request *r);
 
+/* Sets who acts in an event of the access record (node/identity/auth/access_record.h). protocol: a static string. Any thread. */
+struct access_event;
+void audit_access_event(const struct admin_call *c, const char *protocol, struct access_event *e);
+
 #endif

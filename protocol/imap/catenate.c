@@ -106,6 +106,8 @@ static int find(struct imap *im, struct backend_view *v, const struct imap_url *
     if (status != 0 || !box.selectable || (u->uidvalidity != 0 && u->uidvalidity != box.uidvalidity))
         return ERR_NOTFOUND;
     status = v->ops->message_get(v, box.id, u->uid, m);
+    if (status == 0 && im->s.backend->mailbox->given) /* the client can read or send the new message instead */
+        im->s.backend->mailbox->given(&im->s, ACT_CONTENT, box.id, &(struct given_message){m->email_id, m->uid}, 1);
     return status != 0 ? status : v->ops->summary(v, m->email_id, summary_r);
 }
 

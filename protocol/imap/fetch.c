@@ -14,6 +14,7 @@ enum {
     WINDOW = SEEN_BATCH_MAX, /* messages begun; */
     WINDOW_LARGE = 4,        /* so many, when together they have */
     WINDOW_OCTETS = 256 * 1024,
+    GIVEN_MAX = 32,                /* messages that are recorded together */
     SUMMARY_AHEAD_MAX = 64 * 1024, /* none is begun behind one with a longer summary */
     MAKE_ON_LOOP_MAX = 32 * 1024,  /* octets to read for a section */
     FAILING_MS = 5000, /* from the first failure on; then the bucket is no longer asked, as each read may time out */
@@ -56,6 +57,10 @@ struct fetch_run {
     struct bytes *marks; /* of the long part of this message that was decoded last */
     uint64_t marks_at;   /* where that begins */
 
+    enum access_act reveals;
+    unsigned given_n;
+    struct given_message given[GIVEN_MAX];
+
     struct fetch_seen seen;
     bool gathering; /* waits for the first piece of every markable slot's body */
     void *before;   /* data and cleanup of the command that FETCH answers for */
@@ -94,6 +99,34 @@ static struct fetch_run *run_new(struct imap *im, struct fetch *f, const char *t
     im->data = r;
     im->cleanup = run_cleanup;
     return r;
+}
+
+/* ---- the access record ---- */
+
+static enum access_act item_reveals(const struct fetch_item *item)
+{
+    if (item->kind < FETCH_ENVELOPE || item->kind == FETCH_BINARY_SIZE)
+        return ACT_NONE;
+    if (item->kind == FETCH_PREVIEW)
+        return ACT_PREVIEW;
+    bool is_body = item->path_n > 0 || item->section == SECTION_ALL || item->section == SECTION_TEXT;
+    return item->kind >= FETCH_SECTION && is_body && item->section != SECTION_MIME ? ACT_CONTENT : ACT_HEADERS;
+}
+
+static void given_record(struct fetch_run *r)
+{
+    if (r->given_n > 0)
+        r->im->s.backend->mailbox->given(&r->im->s, r->reveals, r->im->box->id, r->given, r->given_n);
+    r->given_n = 0;
+}
+
+static void given_add(struct fetch_run *r, uint32_t uid, uint64_t content)
+{
+    if (r->reveals == ACT_NONE)
+        return;
+    r->given[r->given_n++] = (struct given_message){content, uid};
+    if (r->given_n == GIVEN_MAX)
+        given_record(r);
 }
 
 /* ---- one message ---- */
@@ -155,6 +188,7 @@ static bool produce_one(void *arg, const struct message_info *m)
         CRASH_MESSAGE(.content = m->email_id);
         fetch_plain_write(r->im, r->f, r->cursor.seq, &p->box, m, summary, &r->im->s.out);
         buf_append_str(&r->im->s.out, ")\r\n");
+        given_add(r, m->uid, m->email_id);
     }
     p->stopped = imap_must_pause(r->im);
     return !p->stopped;
@@ -338,6 +372,7 @@ static void emit_begin(struct fetch_run *r)
         return;
     }
     buf_append_slice(&r->im->s.out, buf_slice(&s->head));
+    given_add(r, s->uid, s->email_id);
     r->emitting = r->im->amid = true;
     r->item = 0;
     r->spaced = buf_slice(&s->head).p[buf_len(&s->head) - 1] != '(';
@@ -672,6 +707,7 @@ static void pump(struct imap *im)
     do
         next = step(r);
     while (next == NEXT_STEP && !imap_must_pause(im));
+    given_record(r);
     if (next == NEXT_END)
         answer(im);
     else if (next == NEXT_STEP)
@@ -682,6 +718,9 @@ static void pump(struct imap *im)
 
 static void run_start(struct fetch_run *r)
 {
+    for (size_t i = 0; i < r->f->n && r->im->s.backend->mailbox->given; i++)
+        if (item_reveals(&r->f->items[i]) > r->reveals)
+            r->reveals = item_reveals(&r->f->items[i]);
     if (r->f->need_body) {
         uint64_t n = uid_set_count(&r->want) + 1; /* the end is met in the same view */
         r->slot_n = n < WINDOW ? (unsigned)n : WINDOW;

@@ -168,6 +168,9 @@ static void message_fetch(struct pop3 *p, const struct pop3_message *m)
         pop3_err(p, "", "Message was deleted by another session");
         return;
     }
+    if (b->mailbox->given)
+        b->mailbox->given(&p->session, p->top.cut && p->top.lines == 0 ? ACT_HEADERS : ACT_CONTENT, p->mailbox,
+                          &(struct given_message){info.email_id, m->uid}, 1);
     body_reader_open(&p->body, &p->session, &info.hash, body_ready, p);
     p->body.hint = (struct read_hint){.mailbox = p->mailbox, .uid = m->uid};
     p->body.alone = p->top.cut; /* mostly its first piece is enough */

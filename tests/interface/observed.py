@@ -293,6 +293,8 @@ def accounts(s):
     second_factor(s)
     for line in (f"user web-login list {BOB}", f"user web-login remove {BOB}", f"user logins {BOB}"):
         s.ctl(line)
+    for line in (f"user access {BOB} --client 192.0.2.1", f"user access messages {BOB} --client 192.0.2.1"):
+        s.ctl(line)
     s.ctl(f"user web-login remove {BOB} 0123456789abcdef", 3, "unknown login")
 
 

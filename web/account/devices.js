@@ -87,11 +87,30 @@ function recentLogins() {
   ], (await call("user logins", { address: me() })).logins, empty(t("No sign-ins have been recorded yet")))));
 }
 
+/** @returns {HTMLElement} */
+function pastSessions() {
+  return loaded(async () => {
+    const criteria = { address: me(), since: "7d" };
+    const result = await call("user access", criteria);
+    for (let next = result; next.after; result.sessions.push(...next.sessions))
+      next = await call("user access", { ...criteria, after: next.after });
+    return card({ title: t("Use in the last 7 days") },
+      !result.complete && notice("warning", t("Some records may be missing.")),
+      table(t("Use in the last 7 days"), [
+        { title: t("Activity"), cell: item => row(protocolName(item.protocol), item.failed_logins > 0 && badge(t("Failed sign-in"), "warning")) },
+        { title: t("IP address"), cell: item => item.client },
+        { title: t("App passwords"), cell: item => /^app-password:(.*)/.exec(item.credential)?.[1] ?? "" },
+        { title: t("Last active"), cell: item => time(item.last_ms) },
+        { title: t("Messages downloaded"), cell: item => String(item.messages) },
+      ], result.sessions.sort((a, b) => b.last_ms - a.last_ms), empty(t("No sign-ins have been recorded yet"))));
+  });
+}
+
 /** @type {import("../lib/shell.js").Screen} */
 export const devicesScreen = {
   id: "devices",
   title: t("Devices and sign-ins"),
   render: () => page({ title: t("Devices and sign-ins"),
     description: tNodes("If you see something that was not you, {change}.", { change: link(t("change your password"), "password") }) },
-    browsers(), mailApps(), recentLogins()),
+    browsers(), mailApps(), recentLogins(), pastSessions()),
 };

@@ -10,6 +10,7 @@ import { removedUsersPage } from "./removed_users.js";
 import { userList } from "./user_list.js";
 import { muted, report, storage, twoLines } from "./shared.js";
 import { addSharedMailbox } from "./shared_mailbox.js";
+import { accessTab } from "./user_access.js";
 import { mailTab } from "./user_mail.js";
 import { overviewTab, userBadge } from "./user_overview.js";
 import { NEW_PASSWORD_FIELDS, securityTab, showLink } from "./user_security.js";
@@ -22,6 +23,7 @@ const TABS = [
   { id: "security", label: "Security", render: securityTab },
   { id: "mail", label: "Mail", render: mailTab },
   { id: "sessions", label: "Sessions", render: sessionsTab },
+  { id: "access", label: "Access", render: accessTab },
 ];
 
 /** @type {import("../lib/components.js").Column<Api.ListedUser>[]} */

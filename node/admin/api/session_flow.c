@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "node/identity/access/credentials.h"
 #include "node/admin/audit.h"
+#include "node/identity/auth/access_record.h"
 #include "node/identity/auth/auth.h"
 #include "node/identity/auth/second_factor.h"
 #include "node/identity/auth/session_credential.h"
@@ -231,6 +232,12 @@ static void cookie_set(struct session_flow *f, struct slice address)
 {
     const struct services *s = f->request->host->services;
     char text[WEB_COOKIE_TEXT_SIZE];
+    struct access_event login = {.act = ACT_LOGIN};
+    access_event_by(
+        &login,
+        &(struct credential){.kind = CREDENTIAL_WEB_LOGIN, .account = f->cookie.account, .version = f->write.login.id},
+        LOGIN_WEB_SESSION, f->request->call->client);
+    access_record(s, &login);
     logins_count_web(s, f->cookie.account, slice_str(f->request->call->client));
     web_cookie_format(&f->cookie, text);
     http_call_add_header(f->request->call, "Set-Cookie", SESSION_COOKIE "=%s%s" SESSION_COOKIE_ATTRIBUTES, text,

@@ -23,6 +23,7 @@ struct rows {
     struct trail *trail;
     json_t *all;
     size_t octets;
+    bool has_unseen;
 };
 
 /* ---- words ---- */
@@ -389,7 +390,10 @@ static void now_row(struct rows *r, const struct trail_place *p)
     if (has_mailbox)
         account_say(r, box.account, &who);
     mailbox_say(r, p->mailbox, &what);
-    buf_append_str(&what, !there ? ": no record of what moved or deleted it" : m.flags & 1 ? ", read" : ", unread");
+    buf_append_str(&what, !there        ? ": no record of what moved or deleted it"
+                          : m.flags & 1 ? ", read"
+                                        : ", not marked as read");
+    r->has_unseen |= there && !(m.flags & 1);
     json_t *row = row_add(r, NULL, p->mail, there ? "is now in" : "is gone from", &who, &what);
     if (row && there && has_mailbox && box.use == USE_JUNK)
         json_object_set_new(row, "junk",
@@ -482,6 +486,9 @@ static void notes_say(const struct rows *r, unsigned silent_n, json_t *notes)
     if (json_array_size(r->all) == 0 && !silent_n && json_array_size(notes) == 0)
         json_array_append_new(notes, json_string("No matching mail found within the retention period of "
                                                  "trace records (mailctl settings get trace.days)."));
+    if (r->has_unseen)
+        json_array_append_new(notes, json_string("A client can download a message without marking it as read. "
+                                                 "To see who was given it, run: mailctl user access messages ADDRESS"));
     if (r->octets > OCTETS_MAX || trail_has_more(r->trail))
         json_array_append_new(notes, json_string(STEPS_MORE_NOTE));
 }

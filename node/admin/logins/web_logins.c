@@ -1,7 +1,9 @@
 #include "node/admin/logins/web_logins.h"
 
+#include "node/admin/audit/access_query.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/steps.h"
 #include "node/identity/auth/protocols.h"
 #include "node/identity/auth/web_login_write.h"
 #include "store/attribute_value.h"
@@ -114,7 +116,7 @@ void admin_web_logins_end_if_locked(struct admin_call *c, admin_handler *then)
 
 /* ---- user logins ---- */
 
-enum { PROTOCOL_WEB = ACTIVITY_PROTOCOLS };
+enum { PROTOCOL_WEB = ACTIVITY_PROTOCOLS, LOGINS_MAX = 100, RECENT_DAYS = 7 };
 
 static int newer_first(const void *left, const void *right)
 {
@@ -139,15 +141,40 @@ static unsigned recent_read(struct store_view *v, uint64_t account,
     return n;
 }
 
-static void user_logins(struct admin_call *c)
+/* Adds the user's own mail sessions, so that each protocol and address has its newest login. */
+static unsigned sessions_add(const struct access_query *q, struct activity_login logins[LOGINS_MAX + 1], unsigned n)
 {
-    struct admin_scope user;
-    struct activity_login logins[WEB_HISTORY_MAX + ACTIVITY_PROTOCOLS];
+    for (const struct access_session *s = q->sessions; s < q->sessions + q->session_n; s++)
+        for (unsigned protocol = 0; protocol < ACTIVITY_PROTOCOLS && s->actor == q->account; protocol++) {
+            if (!slice_eq(s->protocol, slice_str(login_protocols[protocol].session)) ||
+                slice_istarts(s->credential, SLICE_LITERAL("web-login")))
+                continue;
+            struct activity_login login = activity_login_make((uint32_t)(s->first_ms / 1000), protocol, s->client);
+            unsigned at = 0;
+            while (at < n && (logins[at].protocol != protocol ||
+                              memcmp(logins[at].address, login.address, sizeof login.address) != 0))
+                at++;
+            if (at == n || logins[at].time < login.time)
+                logins[at] = login;
+            n += at == n;
+            qsort(logins, n, sizeof *logins, newer_first);
+            n -= n > LOGINS_MAX;
+        }
+    return n;
+}
+
+ADMIN_COROUTINE(user_logins)
+{
+    struct access_query q = {.since_ms = admin_now_ms(c) - INT64_C(1000) * RECENT_DAYS * ACTIVITY_DAY_S,
+                             .until_ms = INT64_MAX};
+    struct activity_login logins[LOGINS_MAX + 1];
     char client[ACTIVITY_ADDRESS_TEXT];
-    struct store_view *v = admin_scope_find(c, "address", SCOPE_USER, &user);
+    struct admin_scope user;
+    struct store_view *v = access_query_run(c, &q) ? admin_scope_find(c, "address", SCOPE_USER, &user) : NULL;
+    unsigned n = v ? sessions_add(&q, logins, recent_read(v, q.account, logins)) : 0;
+    access_query_close(&q);
     if (!v)
         return;
-    unsigned n = recent_read(v, user.owner.account, logins);
     json_t *rows = json_array();
     for (const struct activity_login *l = logins; l < logins + n; l++)
         json_array_append_new(rows, json_pack("{s:I, s:s, s:s}", "time_ms", (json_int_t)l->time * 1000, "protocol",
@@ -200,8 +227,8 @@ ADMIN_OPERATION(user_logins, 650, user_logins,
     .barrier = BARRIER_REQUIRED,
     .looks = true,
     .summary = "List a user's recent logins",
-    .about = "Lists the last ten web logins, and the last recorded login with each mail protocol, newest first. Mail "
-             "logins are recorded with a delay. Failed logins are only in the log.",
+    .about = "Lists the last ten web logins, the last login with each mail protocol, and each address from which one was used "
+             "in the last 7 days, newest first and at most 100. `mailctl user access` has all sessions, what they read, and failed logins.",
     .manual = "guide/web-logins.md",
     .examples = "mailctl user logins ann@example.org\n",
     .args = {ADDRESS_ARG},

@@ -25,6 +25,7 @@
  * (leaver_export.h), which `end` stores for a leaver. */
 #include "base/json.h"
 #include "base/utc.h"
+#include "node/admin/audit.h"
 #include "node/admin/common/leaver_export.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/mail/body_range.h"
@@ -32,6 +33,7 @@
 #include "node/admin/mail/mail_scan.h"
 #include "node/admin/mail/mail_tools.h"
 #include "node/identity/access/access.h"
+#include "node/identity/auth/access_record.h"
 #include "node/identity/auth/account_kind.h"
 #include "protocol/zip/zip_writer.h"
 #include "store/account_stream.h"
@@ -55,6 +57,7 @@ struct export_step {
     int status;
     struct err_detail error;
     json_t *data;
+    struct store_view *view; /* during `read` */
     struct store_account account;
     char ticket[TICKET_DIGEST_LENGTH + 1]; /* without the mark */
     bool is_held;                          /* and the caller may know it */
@@ -94,6 +97,13 @@ static int excerpt_read(struct export_step *x, struct store_view *v, struct dump
     order.arg = x;
     int rc = account_dump(v, &x->account, &order);
     return rc ? err_set(&x->error, rc, "cannot read the metadata store") : 0;
+}
+
+static void export_record(const struct export_step *x, struct access_event e)
+{
+    e.owner = x->account.id;
+    audit_access_event(x->call, "export", &e);
+    access_record(x->call->host->services, &e);
 }
 
 /* ---- the account and its scripts ---- */
@@ -176,8 +186,9 @@ static int mailboxes_read(struct export_step *x, struct store_view *v)
 /* ---- messages ---- */
 
 /* id: what the argument of that name is in a call that continues this message. */
-static int message_add(struct export_step *x, uint64_t id, const struct stream_message *m)
+static int message_add(struct export_step *x, uint64_t id, uint64_t mailbox, const struct stream_message *m)
 {
+    struct store_content content;
     json_t *rows = json_object_get(x->data, "messages");
     char sha256[2 * BODY_HASH_SIZE + 1];
     size_t n = json_array_size(rows);
@@ -200,6 +211,8 @@ static int message_add(struct export_step *x, uint64_t id, const struct stream_m
     if (m->uidl.n > 0)
         json_object_set_new(row, "uidl", admin_text(m->uidl));
     json_array_append_new(rows, row);
+    const struct given_message given = {store_content_get(x->view, &m->hash, &content) ? 0 : content.email_id, m->uid};
+    export_record(x, (struct access_event){.act = ACT_CONTENT, .mailbox = mailbox, .messages = &given, .message_n = 1});
     return 0;
 }
 
@@ -210,7 +223,8 @@ static int contents_add(void *arg, struct stream_record record)
     struct stream_mailbox m;
     struct keyword_table keywords;
     if (stream_record_read(record, &stream_type_message, &message))
-        return message.uid < number(x, "end") ? message_add(x, number(x, "id"), &message) : STREAM_STOP;
+        return message.uid < number(x, "end") ? message_add(x, number(x, "id"), number(x, "id"), &message)
+                                              : STREAM_STOP;
     if (stream_record_read(record, &stream_type_open, &m) && keyword_table_init(&keywords, m.keywords)) {
         json_object_set_new(x->data, "uidvalidity", json_integer(m.uidvalidity));
         for (unsigned slot = 0; slot < keywords.n; slot++)
@@ -275,29 +289,27 @@ static int dav_read(struct export_step *x, struct store_view *v)
     const struct export_dav_order order = {x->account.id, exported_kind(r),
                                            admin_arg_bool(r, "deleted") || step_is(x->call, "held-dav"),
                                            number(x, "id"), slice_str(admin_arg_string(r, "after"))};
-    return export_dav_page(v, &order, &x->data, &x->error);
+    int rc = export_dav_page(v, &order, &x->data, &x->error);
+    for (size_t i = 0; i < json_array_size(json_object_get(x->data, "items")); i++)
+        export_record(x, (struct access_event){.act = ACT_ITEM});
+    return rc;
 }
 
 /* ---- what a legal hold retains ---- */
 
-struct held_walk {
-    struct export_step *step;
-    struct store_view *view;
-};
-
 static bool held_add(void *arg, const struct store_kept *k)
 {
-    const struct held_walk *w = arg;
+    struct export_step *x = arg;
     struct buf file = {};
     char day[UTC_TEXT_SIZE];
     const struct stream_message m = {
-        .uid = k->uid, .internal_ms = k->internal_ms, .size = k->size, .hash = mail_retained_hash(w->view, k)};
-    if (message_add(w->step, k->modseq, &m))
+        .uid = k->uid, .internal_ms = k->internal_ms, .size = k->size, .hash = mail_retained_hash(x->view, k)};
+    if (message_add(x, k->modseq, k->mailbox_id, &m))
         return false;
     buf_append_str(&file, EXPORT_HELD_DIRECTORY "/mail/");
     zip_directory_path(k->mailbox, &file);
     buf_printf(&file, "%s-%" PRIu64 "-%" PRIu32 ".eml", utc_text(k->deleted_ms, UTC_DAY, day), k->modseq, k->uid);
-    const json_t *rows = json_object_get(w->step->data, "messages");
+    const json_t *rows = json_object_get(x->data, "messages");
     json_object_update_new(json_array_get(rows, json_array_size(rows) - 1),
                            json_pack("{s:I, s:o}", "id", (json_int_t)k->modseq, "file", admin_text(buf_slice(&file))));
     buf_close(&file);
@@ -315,7 +327,7 @@ static int held_read(struct export_step *x, struct store_view *v)
         return dav_read(x, v);
     x->data = json_pack("{s:[], s:b}", "messages", "more", false);
     if (!x->awaits_upkeep)
-        store_kept_each(v, &x->account, &after, false, held_add, &(struct held_walk){x, v});
+        store_kept_each(v, &x->account, &after, false, held_add, x);
     return 0;
 }
 
@@ -350,6 +362,7 @@ static void step_run(struct compute_job *job)
         err_set(&x->error, x->status, "cannot read the metadata store");
         return;
     }
+    x->view = v;
     x->status = account_find(x, v);
     if (x->status == 0)
         x->status = x->read(x, v);

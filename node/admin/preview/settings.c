@@ -15,6 +15,7 @@ static const struct {
     } when;
     struct effect effect;
 } warnings[] = {
+    {SETTING_ACCESS_DAYS, WHEN_LOWER, {.code = "access-shortened", "Older records of who read which mail are deleted"}},
     {SETTING_AUDIT_DAYS, WHEN_LOWER, {.code = "audit-shortened", "New audit records are kept for a shorter time"}},
     {SETTING_TRACE_DAYS, WHEN_LOWER, {.code = "trace-shortened", "Older message tracking records are deleted"}},
     {SETTING_BACKUP_KEEP,

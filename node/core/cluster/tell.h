@@ -14,6 +14,7 @@ enum tell_kind {
     TELL_GREYS,       /* node/transport/inbound/checks/checks.h: who sent mail that nobody answers for */
     TELL_LIMITS,      /* node/core/cluster/debts.h: how much was done of what has a limit */
     TELL_REPACK = 12, /* node/core/cluster/disruption_0_8.h: a node has or wants the turn to repack */
+    TELL_ACCESS = 20, /* node/core/trace/access_log.h: notes, which the others keep in their trace files */
 };
 /* Gives it to a member; 0: to all others. At most REPLICATION_TELL_MAX long. */
 typedef void tell_function(void *arg, uint64_t member, struct slice bytes);

@@ -257,6 +257,23 @@ void files_prune(struct files *f, unsigned days, int64_t now_ms)
     mem_free(all.list);
 }
 
+int64_t files_oldest_ms(const struct files *f)
+{
+    struct numbers all = numbers_read(f->folder, f->name);
+    char path[PATH_N];
+    int64_t oldest_ms = 0;
+    for (size_t i = 0; i < all.n && oldest_ms == 0; i++) {
+        path_of(path, f->folder, f->name, all.list[i]);
+        int fd = open(path, O_RDONLY | O_CLOEXEC);
+        if (fd < 0)
+            continue;
+        oldest_ms = begun_read(fd);
+        close(fd);
+    }
+    mem_free(all.list);
+    return oldest_ms;
+}
+
 void files_close(struct files **fp)
 {
     struct files *f = *fp;

@@ -35,6 +35,8 @@ unsigned files_write(struct files *f);
 bool files_sync(struct files *f);
 /* From now on what is older goes, and what is too much. days 0: all of it. now_ms 0: nothing is old. To be called now and then. */
 void files_prune(struct files *f, unsigned days, int64_t now_ms);
+/* The time of the oldest note that has been written; 0: there is none. */
+int64_t files_oldest_ms(const struct files *f);
 
 /* ---- reading; any thread ---- */
 

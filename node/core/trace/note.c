@@ -24,7 +24,7 @@ bool note_has_room(const struct note *n, size_t octets)
     return octets <= NOTE_MAX - n->n;
 }
 
-static void octets_put(struct note *n, enum note_tag tag, struct slice text)
+void note_octets(struct note *n, enum note_tag tag, struct slice text)
 {
     if (text.n == 0 || !note_has_room(n, 1 + VARINT_MAX + text.n))
         return;
@@ -37,7 +37,7 @@ static void octets_put(struct note *n, enum note_tag tag, struct slice text)
 void note_text(struct note *n, enum note_tag tag, struct slice text)
 {
     struct buf hidden = {0};
-    octets_put(n, tag, slice_first(url_passwords_hide(text, &hidden), NOTE_TEXT_MAX));
+    note_octets(n, tag, slice_first(url_passwords_hide(text, &hidden), NOTE_TEXT_MAX));
     buf_close(&hidden);
 }
 
@@ -60,7 +60,7 @@ void note_uids(struct note *n, enum note_tag tag, const struct uid_set *set)
         used += varint_put(text + used, set->ranges[i].last - set->ranges[i].first);
         last = set->ranges[i].last;
     }
-    octets_put(n, tag, slice_make(text, used));
+    note_octets(n, tag, slice_make(text, used));
     if (i < set->n && tag == NOTE_UIDS)
         note_number(n, NOTE_BEYOND, set->ranges[i].first);
 }
@@ -142,12 +142,23 @@ void note_uids_read(struct slice text, struct uid_set *set)
 
 /* ---- keys ---- */
 
-enum key_class { KEY_NONE, KEY_ADDRESS, KEY_MESSAGE_ID, KEY_ID, KEY_ACCOUNT, KEY_MAILBOX, KEY_DOMAIN, KEY_COMMAND };
+enum key_class {
+    KEY_NONE,
+    KEY_ADDRESS,
+    KEY_MESSAGE_ID,
+    KEY_ID,
+    KEY_ACCOUNT,
+    KEY_MAILBOX,
+    KEY_DOMAIN,
+    KEY_COMMAND,
+    KEY_PARTY
+};
 static const uint8_t classes[NOTE_TAGS] = {
     [NOTE_ID] = KEY_ID,           [NOTE_NOTICED] = KEY_ID,      [NOTE_FROM] = KEY_ADDRESS,
     [NOTE_TO] = KEY_ADDRESS,      [NOTE_WORD] = KEY_ADDRESS,    [NOTE_MESSAGE_ID] = KEY_MESSAGE_ID,
     [NOTE_ACCOUNT] = KEY_ACCOUNT, [NOTE_MAILBOX] = KEY_MAILBOX, [NOTE_COMMAND] = KEY_COMMAND,
-    [NOTE_DOMAIN] = KEY_DOMAIN,   [NOTE_AUTHOR] = KEY_ADDRESS,
+    [NOTE_DOMAIN] = KEY_DOMAIN,   [NOTE_AUTHOR] = KEY_ADDRESS,  [NOTE_ACTOR] = KEY_PARTY,
+    [NOTE_OWNER] = KEY_PARTY,
 };
 
 /* Without the angle brackets, which people leave out. */

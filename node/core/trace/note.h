@@ -32,6 +32,10 @@ enum note_kind {
     NOTE_ADMIN,   /* an operator's command: BY, USER, COMMAND, WORD…, STATUS and REPLY */
     NOTE_IMPORTED, /* `mailctl import` put a message there: FROM, as its header says, MESSAGE_ID, ACCOUNT, MAILBOX, UID */
     NOTE_GAP,      /* notes found no room on the disk, from SINCE until then */
+    /* Of the access record (access_log.h): ACTOR, OWNER, who, CREDENTIAL, CHANGE (enum access_act), OBJECT, SINCE, DURATION; for messages
+     * TARGET (their mailbox), UIDS and CONTENTS, otherwise SIZE (a count). One with OUTCOME (enum access_mark) is about the record. */
+    NOTE_ACCESS,
+    NOTE_FAILED_LOGIN, /* the same */
 };
 enum note_tag {
     NOTE_ID = 1, /* the transaction's, as in Received and in the log */
@@ -72,8 +76,15 @@ enum note_tag {
     NOTE_MINOR,   /* in ADMIN: a record that may be dropped (audit_event.h) */
     NOTE_IF_DONE, /* in ADMIN, before DOMAIN: the command concerns these domains only if its outcome is "done" */
     NOTE_AUTHOR,  /* the address in the From header, if it differs from FROM, which is the envelope sender */
+    NOTE_ACTOR,   /* the account that was logged in, or NOTE_NO_ACTOR; found by it. 0: the note concerns all accounts */
+    NOTE_OWNER,   /* the account whose data it is; found like ACTOR */
+    NOTE_CREDENTIAL,
+    NOTE_OBJECT,   /* a mailbox's or a collection's name, a command, or why a login failed */
+    NOTE_DURATION, /* ms */
+    NOTE_CONTENTS, /* content ids in the order of UIDS, as zigzag varints of their differences */
     NOTE_TAGS,
 };
+constexpr uint64_t NOTE_NO_ACTOR = UINT64_MAX;
 /* The STATUS of an account whose copy waits in the queue until it has room. No delivery fails with this code. */
 #define NOTE_STATUS_WAITS ERR_BUSY
 enum note_change {
@@ -100,6 +111,7 @@ struct note {
 void note_begin(struct note *n, enum note_kind kind);
 /* Nothing for an empty text. What finds no room is left out. */
 void note_text(struct note *n, enum note_tag tag, struct slice text);
+void note_octets(struct note *n, enum note_tag tag, struct slice text); /* the same, unchanged and uncut */
 void note_number(struct note *n, enum note_tag tag, uint64_t number);
 /* UIDS or UIDS_TO; the ranges that fit. */
 void note_uids(struct note *n, enum note_tag tag, const struct uid_set *set);

@@ -7,7 +7,7 @@
 
 const char *const trace_stream_names[] = {
     [TRACE_MAIL] = "mail",         [TRACE_CHANGES] = "changes", [TRACE_REFUSED] = "refused", [TRACE_ADMIN] = "admin",
-    [TRACE_IMPORTED] = "imported", [TRACE_GAPS] = "gaps",       [TRACE_LEFT] = "left"};
+    [TRACE_IMPORTED] = "imported", [TRACE_GAPS] = "gaps",       [TRACE_LEFT] = "left",       [TRACE_ACCESS] = "access"};
 
 enum { VERSION = 1, SLOT_NOTES_MAX = SLOT_DATA / 13 /* as short as a note can be */ };
 
@@ -118,8 +118,8 @@ struct search *search_open(const char *folder, struct search_query *q, size_t oc
     *q = (struct search_query){0};
     for (unsigned i = 0; i < s->q.place_n; i++)
         keys_add(&s->mailboxes, note_key_number(NOTE_MAILBOX, s->q.places[i].mailbox));
-    for (unsigned i = 0; i < TRACE_LEFT; i++) /* which needs next to no room */
-        streams += s->q.streams >> i & 1;
+    for (unsigned i = 0; i < TRACE_STREAMS; i++)
+        streams += i != TRACE_LEFT /* which needs next to no room */ && s->q.streams >> i & 1;
     s->octets_max = octets_max / (streams ? streams : 1);
     return s;
 }
@@ -153,11 +153,16 @@ static bool any_in_slot(const struct search *s, const struct keys *keys)
     return false;
 }
 
+static bool reads_gaps(const struct search *s)
+{
+    return s->stream == TRACE_GAPS || s->stream == TRACE_LEFT;
+}
+
 static bool slot_wanted(const struct search *s, bool places)
 {
     int64_t first, last;
     files_times(s->files, &first, &last);
-    if (last < s->q.since_ms || s->stream >= TRACE_GAPS)
+    if (last < s->q.since_ms || reads_gaps(s))
         return last >= s->q.since_ms;
     if (first > s->q.until_ms)
         return false;
@@ -213,7 +218,7 @@ static bool has_place(const struct search *s, const struct note_view *v)
 
 static bool is_wanted(const struct search *s, const struct note_view *v, bool places)
 {
-    if (v->time_ms < s->q.since_ms || s->stream >= TRACE_GAPS)
+    if (v->time_ms < s->q.since_ms || reads_gaps(s))
         return v->time_ms >= s->q.since_ms;
     return v->time_ms <= s->q.until_ms && (places ? has_place(s, v) : has_terms(s, v));
 }

@@ -15,6 +15,7 @@ enum trace_stream {
     TRACE_IMPORTED, /* millions at once */
     TRACE_GAPS,     /* when notes were lost: told whatever is looked for, if it ended after since_ms */
     TRACE_LEFT,     /* the same for nodes that have left with their notes (departures.h) */
+    TRACE_ACCESS,   /* the access record of all nodes (access_log.h) */
     TRACE_STREAMS,
 };
 extern const char *const trace_stream_names[];

@@ -4,15 +4,19 @@
 #include "base/log.h"
 #include "base/probe_account.h"
 #include "base/wait.h"
+#include "node/core/trace/access_log.h"
 #include "node/core/trace/audit_event.h"
 #include "node/core/trace/departures.h"
 #include "node/core/trace/files.h"
 #include "node/core/trace/search.h"
 #include "node/core/settings/settings.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 enum {
     WRITE_MS = 250,
@@ -32,7 +36,7 @@ enum {
 /* Of 32. TRACE_LEFT holds a few bytes for each removed node. */
 static const unsigned shares[TRACE_STREAMS] = {
     [TRACE_MAIL] = 16,    [TRACE_CHANGES] = 7, [TRACE_REFUSED] = 4, [TRACE_ADMIN] = 2,
-    [TRACE_IMPORTED] = 2, [TRACE_GAPS] = 1,    [TRACE_LEFT] = 1};
+    [TRACE_IMPORTED] = 2, [TRACE_GAPS] = 1,    [TRACE_LEFT] = 1,    [TRACE_ACCESS] = 32};
 
 /* On its way to the thread. */
 struct waiting {
@@ -47,13 +51,15 @@ struct waiting {
 struct trace {
     struct services *services;
     char folder[4200];
+    char running[4210]; /* a file that exists until the node stops in order */
+    struct access_log *access;
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t cond;
     bool noted, hurry, stop; /* under lock */
     struct task_queue queue;
-    _Atomic size_t waiting;            /* octets */
-    _Atomic unsigned days, audit_days; /* 0: nothing is kept */
+    _Atomic size_t waiting;                         /* octets */
+    _Atomic unsigned days, audit_days, access_days; /* 0: nothing is kept */
     _Atomic bool disk_full;
     struct counter *unseen, *unwritten, *beyond;    /* notes lost, by why */
     _Atomic uint32_t spent[TRACE_STREAMS][SOURCES]; /* octets in this hour, by a hash of who */
@@ -64,6 +70,7 @@ struct trace {
     /* the thread's */
     struct files *files[TRACE_STREAMS];
     int64_t settings_ms, prune_ms;
+    int64_t batch_ms; /* the time of the last batch of the access record */
     uint64_t audit_added;
     size_t spared;
     struct buf members;                /* departures_note */
@@ -75,7 +82,10 @@ struct trace {
 static enum trace_stream stream_of(enum note_kind kind)
 {
     switch (kind) {
+    case NOTE_ACCESS:
+        return TRACE_ACCESS;
     case NOTE_REFUSED:
+    case NOTE_FAILED_LOGIN:
         return TRACE_REFUSED;
     case NOTE_SAVED:
     case NOTE_CHANGED:
@@ -93,6 +103,8 @@ static unsigned days_of(const struct trace *t, enum trace_stream stream)
 {
     unsigned days = atomic_load_explicit(&t->days, memory_order_relaxed);
     unsigned audit = atomic_load_explicit(&t->audit_days, memory_order_relaxed);
+    if (stream == TRACE_ACCESS)
+        return atomic_load_explicit(&t->access_days, memory_order_relaxed);
     return stream == TRACE_ADMIN || (stream == TRACE_GAPS && audit > days) ? audit : days;
 }
 
@@ -195,17 +207,55 @@ static void files_write_all(struct trace *t)
 
 /* ---- */
 
+static void note_keep(struct trace *t, enum trace_stream stream, struct slice note, int64_t time_ms)
+{
+    if (days_of(t, stream) > 0 && has_room(t, note.n))
+        files_add(t->files[stream], note, time_ms);
+    else if (days_of(t, stream) > 0)
+        lose(t, 1);
+}
+
+/* No two batches have the same time, so that a search can go on before the time at which its answer became full. */
+static void batch_keep(struct trace *t, struct slice notes, int64_t time_ms)
+{
+    struct note n;
+    t->batch_ms = time_ms > t->batch_ms ? time_ms : t->batch_ms + 1;
+    for (struct note_view v; note_read(&notes, &v);) {
+        n.kind = v.kind;
+        n.n = v.whole.n;
+        memcpy(n.b, v.whole.p, v.whole.n);
+        note_keep(t, stream_of(n.kind), note_end(&n, t->batch_ms), t->batch_ms);
+    }
+}
+
 static void waiting_keep(struct task *task)
 {
     struct waiting *w = container_of(task, struct waiting, task);
     struct trace *t = w->trace;
     atomic_fetch_sub(&t->waiting, sizeof *w + w->n);
     t->audit_added += w->stream == TRACE_ADMIN;
-    if (days_of(t, w->stream) > 0 && has_room(t, w->n))
-        files_add(t->files[w->stream], slice_make(w->note, w->n), w->time_ms);
-    else if (days_of(t, w->stream) > 0)
-        lose(t, 1);
+    if (w->stream == TRACE_ACCESS)
+        batch_keep(t, slice_make(w->note, w->n), w->time_ms);
+    else
+        note_keep(t, w->stream, slice_make(w->note, w->n), w->time_ms);
     mem_free(w);
+}
+
+/* False: too much is waiting. */
+static bool waiting_post(struct trace *t, enum trace_stream stream, struct slice notes, int64_t now)
+{
+    size_t size = sizeof(struct waiting) + notes.n;
+    if (atomic_fetch_add(&t->waiting, size) + size > WAITING_MAX) {
+        atomic_fetch_sub(&t->waiting, size);
+        counter_add(t->unseen, 1);
+        return false;
+    }
+    struct waiting *w = mem_alloc(size);
+    *w = (struct waiting){
+        .task.run = waiting_keep, .trace = t, .time_ms = now, .stream = stream, .n = (uint16_t)notes.n};
+    memcpy(w->note, notes.p, notes.n);
+    task_post(&t->queue, &w->task);
+    return true;
 }
 
 void trace_add_always(struct trace *t, struct note *n)
@@ -215,22 +265,13 @@ void trace_add_always(struct trace *t, struct note *n)
         return;
     int64_t now = replication_trusted_ms(t->services->replication);
     struct slice whole = note_end(n, now);
-    size_t size = sizeof(struct waiting) + whole.n;
-    if (atomic_fetch_add(&t->waiting, size) + size > WAITING_MAX) {
-        atomic_fetch_sub(&t->waiting, size);
-        counter_add(t->unseen, 1);
+    if (!waiting_post(t, stream, whole, now))
         return;
-    }
     _Atomic uint32_t *spent = spent_of(t, stream, n->source);
     if (spent)
         atomic_fetch_add_explicit(spent, (uint32_t)whole.n, memory_order_relaxed);
     if (spent && stream == TRACE_ADMIN)
         atomic_fetch_add(&t->audit_spent[source_slot(n->source)], (uint32_t)whole.n);
-    struct waiting *w = mem_alloc(size);
-    *w = (struct waiting){
-        .task.run = waiting_keep, .trace = t, .time_ms = now, .stream = stream, .n = (uint16_t)whole.n};
-    memcpy(w->note, whole.p, whole.n);
-    task_post(&t->queue, &w->task);
 }
 
 /* An audit note that has a share may be dropped. False: it has no room to say so. */
@@ -254,6 +295,48 @@ void trace_add(struct trace *t, struct note *n)
         counter_add(t->beyond, 1);
 }
 
+/* ---- the access record ---- */
+
+bool trace_access_is_on(const struct trace *t)
+{
+    return t && days_of(t, TRACE_ACCESS) > 0;
+}
+
+struct access_log *trace_access_log(const struct trace *t)
+{
+    return t->access;
+}
+
+void trace_access_keep(struct trace *t, struct slice notes)
+{
+    if (notes.n > 0 && notes.n <= UINT16_MAX)
+        (void)waiting_post(t, TRACE_ACCESS, notes, replication_trusted_ms(t->services->replication));
+}
+
+static struct slice mark_write(const struct trace *t, enum access_mark mark, int64_t since_ms, struct note *n)
+{
+    int64_t now = replication_trusted_ms(t->services->replication);
+    note_begin(n, NOTE_ACCESS);
+    note_number(n, NOTE_OUTCOME, mark);
+    note_number(n, NOTE_SINCE, (uint64_t)since_ms);
+    note_number(n, NOTE_DURATION, now > since_ms ? (uint64_t)(now - since_ms) : 0);
+    if (mark == MARK_CRASH)
+        note_number(n, NOTE_ACTOR, 0);
+    return note_end(n, now);
+}
+
+static void crash_note(struct trace *t)
+{
+    struct stat st;
+    struct note n;
+    snprintf(t->running, sizeof t->running, "%s/running", t->folder);
+    if (stat(t->running, &st) == 0)
+        trace_access_keep(t, mark_write(t, MARK_CRASH, st.st_mtime * INT64_C(1000), &n));
+    int fd = open(t->running, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        close(fd);
+}
+
 /* ---- the thread ---- */
 
 static bool settings_read(struct trace *t)
@@ -264,8 +347,10 @@ static bool settings_read(struct trace *t)
         return false;
     atomic_store(&t->days, (unsigned)setting_number(v, SETTING_TRACE_DAYS, FILES_DAYS_MAX));
     atomic_store(&t->audit_days, (unsigned)setting_number(v, SETTING_AUDIT_DAYS, FILES_DAYS_MAX));
+    unsigned access_days = (unsigned)setting_number(v, SETTING_ACCESS_DAYS, FILES_DAYS_MAX);
     store_view_close(&v);
-    return days != atomic_load(&t->days) || audit_days != atomic_load(&t->audit_days);
+    return atomic_exchange(&t->access_days, access_days) != access_days || days != atomic_load(&t->days) ||
+           audit_days != atomic_load(&t->audit_days);
 }
 
 static void departures_keep(struct trace *t)
@@ -279,12 +364,16 @@ static void departures_keep(struct trace *t)
 
 static void upkeep(struct trace *t)
 {
+    struct note n;
     int64_t now = clock_steady_ms();
+    bool was_recording = trace_access_is_on(t);
     if (now >= t->settings_ms) {
         t->settings_ms = now + SETTINGS_MS;
         if (settings_read(t))
             t->prune_ms = now;
     }
+    if (trace_access_is_on(t) && (!was_recording || now >= t->day_ms)) /* so that the files also cover a quiet day */
+        trace_access_keep(t, mark_write(t, MARK_RECORDING, replication_trusted_ms(t->services->replication), &n));
     if (now >= t->hour_ms) {
         t->hour_ms = now + HOUR_MS;
         for (unsigned i = 0; i < TRACE_STREAMS; i++)
@@ -377,7 +466,9 @@ int trace_start(struct services *s, const char *data_dir, uint64_t bytes, struct
     pthread_mutex_init(&t->lock, NULL);
     wait_init(&t->cond);
     t->hour_ms = clock_steady_ms() + HOUR_MS;
+    t->access = access_log_new(s, bytes);
     upkeep(t);
+    crash_note(t);
     departures_keep(t);
     *t_r = t;
     return err_from_errno(pthread_create(&t->thread, NULL, run, t));
@@ -387,6 +478,7 @@ void trace_stop(struct trace *t)
 {
     if (!t)
         return;
+    access_log_flush_all(t->access);
     tell(t, &t->stop);
     pthread_join(t->thread, NULL);
 }
@@ -394,10 +486,12 @@ void trace_stop(struct trace *t)
 void trace_free(struct trace **tp)
 {
     struct trace *t = *tp;
-    *tp = NULL;
     if (!t)
         return;
+    access_log_free(&t->access);
+    *tp = NULL;
     write_all(t);
+    unlink(t->running);
     gap_keep(t, true);
     for (unsigned i = 0; i < TRACE_STREAMS; i++)
         files_close(&t->files[i]);
@@ -494,6 +588,9 @@ static void search_ready(struct task *task)
     files_write_all(s->trace);
     if (s->trace->gap_first_ms)
         buf_append_slice(&s->gap, gap_write(s->trace, &gap));
+    if (s->reads_access)
+        buf_append_slice(&s->gap,
+                         mark_write(s->trace, MARK_RECORDING, files_oldest_ms(s->trace->files[TRACE_ACCESS]), &gap));
     compute_submit(s->trace->services->compute, &s->job);
 }
 
@@ -507,6 +604,9 @@ void trace_search(struct trace *t, struct trace_search *s)
         return;
     }
     s->trace = t;
+    s->reads_access = q.streams >> TRACE_ACCESS & 1;
+    if (s->reads_access)
+        access_log_flush_accounts(t->access, &q.terms[0]);
     s->search = search_open(t->folder, &q, s->octets_max);
     s->job = (struct compute_job){.task.run = search_done, .home = s->home, .work = search_work, .account = SEARCHES};
     s->written.run = search_ready;

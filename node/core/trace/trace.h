@@ -18,7 +18,7 @@
 
 struct trace;
 
-/* bytes: of all files together. */
+/* bytes: of all files together. The access record takes as much again. */
 int trace_start(struct services *s, const char *data_dir, uint64_t bytes, struct metrics *m, struct trace **t_r);
 /* No searches from now on; before the compute pool ends. NULL is fine. */
 void trace_stop(struct trace *t);
@@ -58,7 +58,13 @@ struct files_reader *trace_audit_read(const struct trace *t);
 /* A reader of the notes about mail that has come in. Any thread. */
 struct files_reader *trace_mail_read(const struct trace *t);
 
-/* Looks for something in this node's notes, those of a moment ago too. */
+/* The access record (access_log.h). Any thread; the first is false for NULL. */
+bool trace_access_is_on(const struct trace *t);
+struct access_log *trace_access_log(const struct trace *t);
+/* Copies a batch of its notes, of this node or another. They get the time of their arrival, so that each file is in order. */
+void trace_access_keep(struct trace *t, struct slice notes);
+
+/* Looks for something in this node's notes, those of a moment ago too. For the access record, on the main loop. */
 struct trace_search {
     struct task task; /* set run, and home */
     struct task_queue *home;
@@ -67,7 +73,8 @@ struct trace_search {
     struct buf found;      /* result: u8 1 if there are older ones, then notes. The caller's to close */
     int status;            /* result: 0, or ERR_PROTOCOL */
     struct search *search; /* ours, as the rest is */
-    struct buf gap;        /* the one that has not ended */
+    struct buf gap;        /* the one that has not ended, and MARK_RECORDING */
+    bool reads_access;
     struct trace *trace;
     struct task written;
     struct compute_job job;

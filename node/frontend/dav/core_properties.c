@@ -35,6 +35,8 @@ static int etag_get(const struct dav_get *g)
 static int data_get(const struct dav_get *g)
 {
     struct buf data = {0};
+    if (g->asked)
+        dav_item_record(g->request, g->resource);
     if (!g->asked || g->resource->data.n)
         return text_put(g, g->resource->data);
     int status = dav_item_read(g->request, g->resource, &data) == 0 ? text_put(g, buf_slice(&data)) : 500;

@@ -31,6 +31,7 @@ static void item_respond(struct dav_request *r, const struct dav_resource *item,
         dav_header_add(r, "Last-Modified", utc_text(item->item.modified_ms, UTC_HTTP, date));
     if (tag.n)
         dav_header_add(r, "Schedule-Tag", dav_printf(r, "\"%.*s\"", (int)tag.n, (const char *)tag.p));
+    dav_item_record(r, item);
     int rc = dav_item_read(r, item, &r->out);
     if (rc)
         dav_refuse_error(r, rc);
@@ -71,6 +72,7 @@ static bool item_append(void *arg, const struct dav_item *item)
     int rc = dav_item_read(r, &child, &f->data);
     if (rc)
         return dav_refuse_error(r, rc);
+    dav_item_record(r, &child);
     interchange_write_item(&f->writer, buf_slice(&f->data), &r->out);
     if (dav_is_full(r))
         f->last = arena_copy(r->arena, item->name);

@@ -1,5 +1,6 @@
 /* Items, ETags and sync tokens as the user may see them: whole, reduced to their times, or made from the directory. On the request's
  * coroutine. */
+#include "node/core/trace/access_log.h"
 #include "node/frontend/dav/directory.h"
 #include "node/identity/sharing/colleagues.h"
 #include "protocol/ical/redact.h"
@@ -67,6 +68,12 @@ static void declined_hide(struct dav_request *r, uint64_t account, const struct 
             ical_rename(ical_append(master, ical_clone(entry->arena, id)), "EXDATE");
         ical_remove(entry);
     }
+}
+
+void dav_item_record(struct dav_request *r, const struct dav_resource *item)
+{
+    if (!dav_is_directory(item))
+        request_record(&r->base, &(struct access_event){.act = ACT_ITEM, .owner = item->item.account});
 }
 
 int dav_item_read(struct dav_request *r, const struct dav_resource *item, struct buf *out)

@@ -89,6 +89,8 @@ int dav_item_find(struct dav_request *r, const struct dav_resource *collection, 
 void dav_item_each(struct dav_request *r, const struct dav_resource *collection, struct slice after,
                    dav_item_visitor *each, void *arg);
 int dav_item_read(struct dav_request *r, const struct dav_resource *item, struct buf *out);
+/* Counts an item that the client is given in the access record. */
+void dav_item_record(struct dav_request *r, const struct dav_resource *item);
 enum { DAV_USER_ETAG_SIZE = DAV_TAG_MAX + 16, DAV_USER_TOKEN_SIZE = DAV_TOKEN_SIZE + 48 };
 char *dav_item_etag(struct dav_request *r, const struct dav_resource *item,
                     char etag_r[DAV_USER_ETAG_SIZE]); /* quoted */

@@ -1,6 +1,7 @@
 /* Reads blobs and writes new message bodies. On the request's coroutine. */
 #include "node/frontend/jmap/blob.h"
 
+#include "node/core/trace/access_log.h"
 #include "node/frontend/jmap/internal.h"
 #include "node/frontend/jmap/unwrap.h"
 #include "protocol/session.h"
@@ -9,12 +10,28 @@ enum { PIECE_KEPT_MAX = 64 * 1024 };
 
 /* ---- finding ---- */
 
+void jmap_email_record(struct jmap_call *c, const struct store_email *e, enum access_act act)
+{
+    if (e->copy_n == 0 || act == ACT_NONE)
+        return;
+    const struct given_message m = {e->content, e->copies[0].uid};
+    request_record(&jmap_context_of(c)->request,
+                   &(struct access_event){.act = act, .mailbox = e->copies[0].mailbox, .messages = &m, .message_n = 1});
+}
+
 bool jmap_blob_find(struct jmap_call *c, uint64_t account, struct slice id, struct jmap_blob *blob_r)
 {
     const struct jmap_blob_layer *first = &blob_r->id.layers[0];
-    return jmap_blob_id_parse(id, &blob_r->id) &&
-           store_blob_find(jmap_view(c), account, &blob_r->id.hash, &blob_r->body) == 0 &&
-           (uint64_t)first->at + first->n <= blob_r->body.size;
+    struct arena scratch = {0};
+    struct store_email e;
+    if (!jmap_blob_id_parse(id, &blob_r->id) ||
+        store_blob_find(jmap_view(c), account, &blob_r->id.hash, &blob_r->body) ||
+        (uint64_t)first->at + first->n > blob_r->body.size)
+        return false;
+    if (blob_r->body.handle && store_email_get(jmap_view(c), &scratch, account, blob_r->body.handle, &e) == 0)
+        jmap_email_record(c, &e, ACT_CONTENT);
+    arena_close(&scratch);
+    return true;
 }
 
 struct jmap_blob jmap_blob_of_email(const struct store_email *e)

@@ -3,6 +3,7 @@
 #define NODE_JMAP_BLOB_H
 
 #include "node/frontend/jmap/method.h"
+#include "protocol/access_act.h"
 #include "protocol/jmap/message.h"
 #include "protocol/read_hint.h"
 
@@ -11,8 +12,11 @@ struct jmap_blob {
     struct store_blob body; /* of the whole body that the blob is, or is a part of */
 };
 
-/* Finds a blob that the user may read in an account: an upload of the user's, an Email, or a part of either. */
+/* Finds a blob that the user may read in an account: an upload of the user's, an Email, or a part of either. An Email is then
+ * in the access record. */
 bool jmap_blob_find(struct jmap_call *c, uint64_t account, struct slice id, struct jmap_blob *blob_r);
+/* Adds an Email that the client is given, or has copied or sent, to the access record. */
+void jmap_email_record(struct jmap_call *c, const struct store_email *e, enum access_act act);
 /* The blob of an Email from the view. jmap_blob_id_narrow makes it a part's. */
 struct jmap_blob jmap_blob_of_email(const struct store_email *e);
 /* False: it is known only after decoding. */

@@ -161,7 +161,13 @@ static json_t *email_json(struct jmap_call *c, struct getting *g, const struct s
         json_object_set_new_nocheck(email, "preview", preview_json(c, g, e->handle));
     const bool is_read = !jmap_wants(wanted, "senderWarning") ||
                          json_object_set_new_nocheck(email, "senderWarning", jmap_email_warning(c, e)) == 0;
-    if (is_read && (!jmap_message_is_wanted(wanted) || message_fill(c, g, e, wanted, email)))
+    const bool needs_message = jmap_message_is_wanted(wanted);
+    jmap_email_record(c, e,
+                      g->options.value_lists && jmap_wants(wanted, "bodyValues") ? ACT_CONTENT
+                      : jmap_wants(wanted, "preview")                            ? ACT_PREVIEW
+                      : needs_message                                            ? ACT_HEADERS
+                                                                                 : ACT_NONE);
+    if (is_read && (!needs_message || message_fill(c, g, e, wanted, email)))
         return email;
     json_decref(email); /* its body was deleted meanwhile, or the call has failed */
     return NULL;

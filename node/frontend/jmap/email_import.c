@@ -130,6 +130,7 @@ static void email_copy(struct jmap_call *c, struct jmap_change *change)
     if (!e)
         return;
     struct jmap_blob blob = jmap_blob_of_email(&original);
+    jmap_email_record(c, &original, ACT_CONTENT);
     if (json_is_null(json_object_get(change->values, "receivedAt")))
         e->received_ms = original.received_ms;
     jmap_email_create_stored(c, change, &blob);

@@ -128,6 +128,10 @@ static json_t *snippet_json(struct jmap_call *c, const struct terms *t, const ch
         summary = mime_summary_guarded(&a, summary, e.size);
         snippet = json_pack("{s:s, s:o, s:o}", "emailId", id, "subject", subject_json(buf_slice(&t->subject), summary),
                             "preview", preview_json(c, buf_slice(&t->body), &e, summary));
+        jmap_email_record(c, &e,
+                          json_is_string(json_object_get(snippet, "preview"))   ? ACT_PREVIEW
+                          : json_is_string(json_object_get(snippet, "subject")) ? ACT_HEADERS
+                                                                                : ACT_NONE);
     }
     arena_close(&a);
     return snippet;

@@ -254,6 +254,8 @@ uint64_t jmap_submission_create(struct jmap_call *c, struct jmap_change *change)
     uint64_t id = 0;
     if (prepare(&k) && object_make(&k))
         id = k.envelope.send_ms > now_ms ? send_later(&k) : send_now(&k);
+    if (id)
+        jmap_email_record(c, &k.email, ACT_CONTENT);
     json_decref(k.envelope.mail_from);
     json_decref(k.envelope.parameters);
     buf_close(&k.header);

@@ -3,6 +3,7 @@
 #include "base/base64.h"
 #include "base/domain_part.h"
 #include "base/probe_account.h"
+#include "node/identity/auth/access_record.h"
 #include "node/identity/auth/login.h"
 #include "node/identity/auth/networks.h"
 #include "node/identity/auth/probe_login.h"
@@ -285,4 +286,13 @@ bool request_may_send(const struct user_request *q)
            account_admit(q->view, &account, "submission") == ADMITTED &&
            (credential.kind == CREDENTIAL_WEB_LOGIN ||
             account_allows_client(q->view, &account, "submission", credential.client));
+}
+
+void request_record(const struct user_request *q, struct access_event *e)
+{
+    static const struct credential link = {.kind = CREDENTIAL_LINK};
+    if (!q->http)
+        return;
+    access_event_by(e, q->credential.account ? &q->credential : &link, q->frontend->protocol, q->http->client);
+    access_record(q->worker->services, e);
 }

@@ -104,5 +104,8 @@ bool request_authenticate_again(struct user_request *q);
 /* May this login send mail? That follows the user's submission switch and the scope of an app password. The rules for senders,
  * recipients and rates are those of backend_delivery.h. */
 bool request_may_send(const struct user_request *q);
+/* Adds what the request was given to the access record (node/identity/auth/access_record.h). Without a login, it has used a link. */
+struct access_event;
+void request_record(const struct user_request *q, struct access_event *e);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/domain_part.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/identity/auth/access_record.h"
 #include "node/identity/auth/activity_table.h"
 #include "node/identity/auth/app_password.h"
 #include "node/identity/auth/auth.h"
@@ -58,6 +59,39 @@ static void login_log(const struct login *l)
     }
 }
 
+/* A web login is recorded when its second factor has passed, too. */
+static void attempt_record(const struct login *l)
+{
+    const struct login_request *r = l->request;
+    char client[64];
+    struct credential c = l->credential;
+    struct access_event e = {.act = r->status ? ACT_FAILED_LOGIN : ACT_LOGIN};
+    if (!r->account || l->outcome == LOGIN_UNCHECKED || (!r->status && !r->protocol))
+        return;
+    c.account = r->account;
+    e.text = slice_str(r->status ? login_outcome_name(l->outcome) : "");
+    (void)snprintf(client, sizeof client, "%.*s", (int)r->client.n, (const char *)r->client.p);
+    access_event_by(&e, &c, r->protocol ? r->protocol : LOGIN_WEB_SESSION, client);
+    access_record(l->services, &e);
+}
+
+static void refusal_record(const struct services *s, const char *address, const char *client, enum login_refusal why,
+                           enum login_outcome outcome)
+{
+    struct store_view *v;
+    struct store_account a;
+    struct access_event e = {.act = ACT_FAILED_LOGIN, .text = slice_str(login_outcome_name(outcome))};
+    if (store_view_open(s->store, &v))
+        return;
+    if (store_account_find(v, slice_str(address), &a) == 0) {
+        const struct credential c = {
+            .kind = why == REFUSED_NETWORK ? CREDENTIAL_OAUTH_TOKEN : account_password_kind(v, &a), .account = a.id};
+        access_event_by(&e, &c, LOGIN_WEB_SESSION, client);
+        access_record(s, &e);
+    }
+    store_view_close(&v);
+}
+
 void login_refusal_report(const struct services *s, const char *account, const char *client, enum login_refusal why,
                           const char *detail)
 {
@@ -66,6 +100,7 @@ void login_refusal_report(const struct services *s, const char *account, const c
                                                   [REFUSED_ID_TOKEN] = LOGIN_BAD_TOKEN,
                                                   [REFUSED_NETWORK] = LOGIN_WRONG_NETWORK};
     counter_add(s->login_counts->outcomes[outcomes[why]], 1);
+    refusal_record(s, account, client, why, outcomes[why]);
     log_event(LOG_INFO, "login failed", LOG_S("account", account), LOG_S("client", client),
               LOG_S("reason", login_outcome_name(outcomes[why])), LOG_S("session", LOGIN_WEB_SESSION),
               LOG_S("detail", detail));
@@ -81,6 +116,7 @@ static void login_end(struct login *l, int status, enum login_outcome outcome)
     counter_add(l->services->login_counts->outcomes[outcome], 1);
     if (status)
         login_log(l);
+    attempt_record(l);
     if (outcome == LOGIN_UNCHECKED && status != ERR_BUSY && status != ERR_STALE)
         request_count_failed(r->protocol ? r->protocol : "jmap", 0); /* a web login leads to webmail */
     mem_wipe(l->secret, l->secret_n);

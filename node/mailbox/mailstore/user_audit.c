@@ -2,6 +2,7 @@
 #include "node/mailbox/mailstore/user_audit.h"
 
 #include "base/json.h"
+#include "node/identity/auth/access_record.h"
 #include "node/identity/sharing/grants.h"
 #include "node/identity/sharing/group_shares.h"
 #include "node/core/trace/audit_event.h"
@@ -156,9 +157,13 @@ static void record_begin(struct note *n, const struct backend_client *client, st
 }
 
 /* Beyond the daily share, the node keeps the record, without the outcome. */
-static void record_attach(const struct services *s, struct note *n, struct arena *a, Merlion__Command *command)
+static void record_attach(const struct services *s, const struct backend_client *client, struct note *n,
+                          struct arena *a, Merlion__Command *command)
 {
     struct note_view view;
+    struct access_event e = {};
+    if (access_event_by_session(&e, client->session))
+        access_record_command(s, &e, n);
     if (!trace_audit_charge(s->trace, n)) {
         note_text(n, NOTE_REPLY, SLICE_LITERAL(AUDIT_STARTED));
         trace_add(s->trace, n);
@@ -185,7 +190,7 @@ void user_audit_attach(const struct services *s, const struct backend_client *cl
         else
             act_note(&n, v, &user, command);
         n.source = user.id + checksum64(slice_str(kind)); /* a flood of one kind hides no other */
-        record_attach(s, &n, a, command);
+        record_attach(s, client, &n, a, command);
     }
     store_view_close(&v);
 }
@@ -202,5 +207,5 @@ void user_audit_group_attach(const struct services *s, const struct backend_clie
     note_text(&n, NOTE_WORD, g->group);
     option_note(&n, "--access", slice_str(grant_level_name(g->level)));
     n.source = g->owner.id + checksum64(kind);
-    record_attach(s, &n, g->arena, g->shares);
+    record_attach(s, client, &n, g->arena, g->shares);
 }

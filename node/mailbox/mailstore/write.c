@@ -9,6 +9,7 @@
  * All steps of one write run on its worker's loop. */
 #include "base/clock.h"
 #include "base/probe_account.h"
+#include "node/identity/auth/access_record.h"
 #include "node/identity/auth/auth.h"
 #include "node/transport/delivery/answers.h"
 #include "node/transport/delivery/body_in.h"
@@ -111,6 +112,34 @@ static void part_note(struct write_flow *f, const struct command_outcome *o)
     d->noted = true;
 }
 
+/* Mail that is copied to another account can be read there, so the access record counts it as read. */
+static void copy_record(const struct services *s, const struct write *w)
+{
+    enum { LOOKUPS_MAX = 10000 }; /* further messages are recorded by their UIDs alone */
+    struct store_view *v;
+    struct store_mailbox from, to;
+    struct store_message copy;
+    struct given_message m;
+    struct access_event e = {.act = ACT_CONTENT, .mailbox = w->mailbox, .messages = &m, .message_n = 1};
+    if (!w->op.client || !access_event_by_session(&e, w->op.client->session) || store_view_open(s->store, &v))
+        return;
+    if (store_mailbox_get(v, w->mailbox, &from) == 0 && store_mailbox_get(v, w->target, &to) == 0 &&
+        from.account != to.account) {
+        const struct uid_range *target = w->uids_to_r.ranges;
+        uint32_t offset = 0, lookups = 0;
+        for (const struct uid_range *r = w->uids_r.ranges; r < w->uids_r.ranges + w->uids_r.n; r++)
+            for (uint64_t uid = r->first; uid <= r->last && target < w->uids_to_r.ranges + w->uids_to_r.n; uid++) {
+                bool is_known =
+                    lookups++ < LOOKUPS_MAX && store_message_get(v, to.id, target->first + offset, &copy) == 0;
+                m = (struct given_message){is_known ? copy.email_id : 0, (uint32_t)uid};
+                access_record(s, &e);
+                offset = target->first + offset < target->last ? offset + 1 : 0;
+                target += offset == 0;
+            }
+    }
+    store_view_close(&v);
+}
+
 static void end_note(struct write_flow *f, int status)
 {
     struct trace *t = f->worker->services->trace;
@@ -122,6 +151,8 @@ static void end_note(struct write_flow *f, int status)
     for (unsigned i = 0; w->kind == WRITE_APPEND && status == 0 && i < w->message_n; i++)
         notes_saved(t, w, i, buf_slice(&f->prepared[i].ending.result.summary));
     notes_changed(t, w, status);
+    if (w->kind == WRITE_COPY && w->uids_r.n)
+        copy_record(f->worker->services, w);
 }
 
 static void flow_complete(struct write_flow *f, int status)

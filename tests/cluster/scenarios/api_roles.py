@@ -84,6 +84,7 @@ EXPECTED = {
     "oidc show": ("A", DOMAIN), "oidc set": ("", DOMAIN), "oidc remove": ("", DOMAIN), "oidc test": ("", DOMAIN),
 
     "user list": ("DHA*", {}), "user show": ("DHAU=", USER), "user client-setup": ("DHAU=", USER), "user logins": ("DHAU=", USER),
+    "user access": ("DHAU=", USER), "user access messages": ("DU", USER),
     "mailbox list": ("DHAU=", {"user": "$user"}), "mailbox status": ("DHAU=", {"user": "$user", "mailbox": "INBOX"}),
     "user add": ("D", {**USER, "password": "a long enough password"}), "user invite": ("D", USER),
     "user import": ("D*", {"csv": "address,name\n", "dry_run": True}),

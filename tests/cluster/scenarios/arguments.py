@@ -22,6 +22,7 @@ MOST_DAYS = {"alert silence": 7, "user invite": 30, "user reset-link": 30, "cons
 # What each command needs besides the argument under test. {user} is a new user, and {n} a new number.
 CONTEXT = {
     "alert silence": "", "audit": "", "audit dump": "", "uptime": "--since 900d", "trace": ANN, "domain reports": DOMAIN,
+    "user access": ANN, "user access messages": ANN,
     "console link": "", "token add": "token{n}", "user invite": "invited{n}@example.sg", "user reset-link": ANN,
     "user app-password add": "{user} phone", "user vacation": f"{ANN} --text Away.", "user leave": "{user} --forward " + ANN,
     "user rename": "{user} renamed{n}@example.sg", "user old-login": f"old@{DOMAIN}",

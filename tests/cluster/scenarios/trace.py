@@ -67,7 +67,7 @@ def by_pop3(t, a, b, user):
     expect(trace(a, "pop@submit")[1], *came, ("fetched", b, user, "by pop3"), ("deleted", a, user, "by pop3"))
     b.ctl("undelete", user, "--message", "pop@submit")
     expect(trace(a, "pop@submit")[1], *came, ("fetched", b, user, "by pop3"), ("deleted", a, user, "by pop3"),
-           ("undeleted", b, user, f"INBOX to INBOX by {getpass.getuser()}"), ("is now in", None, user, "INBOX, unread"))
+           ("undeleted", b, user, f"INBOX to INBOX by {getpass.getuser()}"), ("is now in", None, user, "INBOX, not marked as read"))
     t.say("fetched and deleted by POP3, and brought back")
 
 

@@ -131,6 +131,8 @@ def logins(api):
     [login] = rows(api, "user web-login list", "logins", **bob)
     api.call("user web-login remove", id=login["id"], **bob)
     api.call("user logins", **bob)
+    rows(api, "user access", "sessions", **bob)
+    api.call("user access messages", address=ANN)
     secret = api.call("user totp enroll", **bob)["secret"]
     code = subprocess.run(["oathtool", "--totp", "--base32", secret], check=True, capture_output=True, text=True).stdout.strip()
     api.call("user totp confirm", code=code, **bob)

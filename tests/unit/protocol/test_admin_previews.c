@@ -38,6 +38,7 @@ static const char *const harmless[] = {
     "sieve activate", "sieve deactivate", "sieve delete", "user forward", "user vacation",
     "storage compact", "storage off", "storage on", "storage remove", "storage set", "storage test",
     "storage key confirm", "storage key export", "storage key import", "storage key rotate",
+    "user access messages",
     "undelete", "undelete list", "undelete matching",
     "user add", "user app-password add", "user hold", "user invite", "user name", "user reinstate", "user unlock",
     "user secured restore",

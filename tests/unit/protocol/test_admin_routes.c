@@ -79,7 +79,7 @@ static void get_changes_nothing(void **state)
 {
     (void)state;
     /* They are audited because they show what people write, but change nothing. */
-    static const char *const audited[] = {"trace", "undelete list", "domain reports"};
+    static const char *const audited[] = {"trace", "undelete list", "domain reports", "user access messages"};
     for (const struct admin_verb *verb = admin_verbs; verb < admin_verbs + admin_verb_n; verb++) {
         const struct admin_route *r = &verb->route;
         if (!r->method)
