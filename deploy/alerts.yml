@@ -290,7 +290,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "A user's sending was suspended"
-          description: "The user sent spam, so the password may be compromised. The postmaster received a notification with instructions. mailctl user list marks the user as no-sending."
+          description: "The password may be compromised. mailctl status names the user and the reason. See guide/outbound-abuse.md."
       - alert: MerlionUnusualSending
         expr: sum by (job) (increase(merlion_unusual_use_total{kind="sending"}[1h])) > 0
         labels: { severity: ticket }

@@ -450,11 +450,6 @@ static void healed(struct node *n)
 
 static void load_tell(struct node *n)
 {
-    struct store_view *v;
-    if (store_view_open(n->services.store, &v) == 0) {
-        n->stopped_users = store_stopped_users(v);
-        store_view_close(&v);
-    }
     struct disk_space disk = disk_space_fullest(n->config->data);
     struct member_load l = {.connections = listeners_connections(n->listeners),
                             .taken = metrics_sum(n->metrics, "merlion_messages_taken_total", ""),

@@ -223,6 +223,7 @@ void node_jobs_start(struct node *n)
         {"waiting-mail", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_release_run},
         {"quarantine", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_quarantine_run},
         {"quota-warnings", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_warnings_run},
+        {"sender-stops", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_stops_run},
         {"dkim-rotation", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER | NEEDS_CLOCK, .calls.run = queue_rotation_run},
         {"mail-reports", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_reports_run},
 

@@ -47,9 +47,6 @@ static void leader_problems(const struct node *n, const struct replication_now *
         backup_schedule_problems(&n->services, out);
         disruption_conditions(&n->services, out);
     }
-    if (n->stopped_users)
-        condition_add(out, CONDITION_SENDING_SUSPENDED, "users whose sending is suspended: %llu",
-                      (unsigned long long)n->stopped_users);
     condition_add(out, CONDITION_ACME_FAILED, "%s", served_problem(n->served));
 }
 

@@ -86,7 +86,6 @@ struct node {
     bool was_corrupt; /* the metadata store or the body index, at the start */
     bool healed;      /* nothing is set aside any more */
     uint64_t memory_max;
-    uint64_t stopped_users; /* who may log in and not send */
     int64_t load_next_ms;
     int lock_fd;
 };

@@ -225,7 +225,7 @@ def accounts(s):
         s.ctl(f"user {verb} eve@example.org")
     for line in (f"domain add example.org --catch-all {ANN}", "domain list", "domain sign example.org", "domain dns example.org",
                  f"user quota {BOB} 2G", f"user lock {BOB}", f"user unlock {BOB}", f"user hold {BOB}", f"user release {BOB} --yes",
-                 f"user retention {BOB} 30", "user list", "user list example.org", f"user show {ANN}",
+                 f"user resume {BOB}", f"user retention {BOB} 30", "user list", "user list example.org", f"user show {ANN}",
                  f"user name {BOB} Bob", "user list --sort size --limit 1", "user list --sort last-login",
                  f"user protocols {BOB} --pop3 on", f"user limit {BOB} --hourly 3000 --daily 6000", f"user limit {BOB} --hourly 0 --daily 0",
                  "domain protocols example.org --pop3 default",

@@ -70,9 +70,11 @@ function accountCard(user, reload) {
     done: "Saved the display name.",
   }, reload);
   const unlock = async () => report(await call("user unlock", { address }), `Unlocked ${address}.`, reload);
+  const resume = async () => report(await call("user resume", { address }), `${address} can send again, and the held mail is released.`, reload);
   const actions = [
     canAs("user name", "domain-administrator") && button("Change name", changeName, { small: true }),
     user.kind === "user" && user.state !== "active" && can("user unlock") && button("Unlock", unlock, { small: true }),
+    user.state === "no-sending" && can("user resume") && button("Unlock and release mail", resume, { small: true }),
     user.kind === "user" && ["active", "no-sending"].includes(user.state) && can("user lock") && button("Lock", () => lock(user, reload), { small: true }),
   ];
   return card({ title: "Account", actions }, facts([

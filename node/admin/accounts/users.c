@@ -477,7 +477,7 @@ ADMIN_OPERATION(user_lock, 470, user_lock,
              "The user's messages in the outbound queue are put on hold when their next attempt is due: see `mailctl "
              "queue list --sender`.\n\n"
              "With --only-sending, the user can log in and receive mail, but cannot send. Users who send spam are "
-             "suspended in the same way automatically (see the setting `filter.stop_after`). `mailctl user unlock` "
+             "suspended in the same way automatically (see `mailctl user resume`). `mailctl user unlock` "
              "undoes any lock. A stricter lock that the user already has stays, and the output says so (JSON: "
              "`kept_state`).\n\n"
              "The user's personal API tokens are paused. Those that the user has made for programs keep working; the "

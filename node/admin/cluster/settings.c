@@ -12,6 +12,7 @@
 #include "node/identity/auth/lockout.h"
 #include "node/identity/auth/policy.h"
 #include "node/identity/auth/unusual.h"
+#include "node/transport/outbound/evidence.h"
 #include "node/transfer/backup/schedule.h"
 #include "node/transport/domain/access.h"
 #include "node/transport/domain/topology.h"

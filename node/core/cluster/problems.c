@@ -12,6 +12,7 @@
 #include "store/forwards.h"
 #include "store/queue.h"
 #include "store/safe_defaults.h"
+#include "store/sending_stop.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -215,6 +216,39 @@ static void undeliverable(struct store_view *v, struct conditions *out)
                           (unsigned long long)t.unreported);
 }
 
+struct stopped_senders {
+    struct store_view *view;
+    struct conditions *out;
+    uint64_t named;
+};
+
+/* The subject is shown without a password, so only the detail has the address. */
+static bool stop_mark_see(void *arg, struct slice name, struct slice value)
+{
+    enum { NAMED_MAX = 20 };
+    struct stopped_senders *s = arg;
+    struct stop_mark m;
+    struct store_account a;
+    char subject[32];
+    if (!stop_mark_decode(name, value, &m) || store_account_get(s->view, m.account, &a) ||
+        a.state != ACCOUNT_NO_SENDING)
+        return true;
+    snprintf(subject, sizeof subject, "user #%llu", (unsigned long long)m.account);
+    condition_add_for(s->out, CONDITION_SENDER_STOPPED, subject, "%.*s was stopped from sending, because %.*s",
+                      (int)a.address.n, (const char *)a.address.p, (int)m.reason.n, (const char *)m.reason.p);
+    return ++s->named < NAMED_MAX;
+}
+
+static void stopped_senders(struct store_view *v, struct conditions *out)
+{
+    struct stopped_senders s = {v, out, 0};
+    const uint64_t all = store_stopped_users(v);
+    store_attribute_each(v, owner_cluster(), SLICE_LITERAL(STOP_MARK_PREFIX), SLICE_LITERAL(""), stop_mark_see, &s);
+    if (all > s.named)
+        condition_add_for(out, CONDITION_SENDING_SUSPENDED, "cluster", "%susers whose sending is suspended: %llu",
+                          s.named ? "other " : "", (unsigned long long)(all - s.named));
+}
+
 /* Each call continues the search of the previous one, so a large directory takes several. */
 static bool has_forward(struct store_view *v)
 {
@@ -284,6 +318,7 @@ void problems_find(const struct replication_status *s, struct services *services
         unrenewed(s, v, replication_time_ms(r), out);
         redundancy_problems_find(s, r, v, out);
         undeliverable(v, out);
+        stopped_senders(v, out);
         forwards(r, v, out);
         if (stats.messages > 0 && setting_number(v, SETTING_ALERT_NO_BACKUP_S, INT32_MAX) > 0 &&
             store_setting_get(v, slice_str(BACKUP_LAST_SETTING), &last) == ERR_NOTFOUND)

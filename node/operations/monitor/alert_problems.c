@@ -32,13 +32,15 @@ json_t *alert_line(const char *text)
     return line;
 }
 
-/* For a row that only alerts use, the detail is the title. */
+/* For a row that only alerts use, the detail is the title. So it is for a stopped sender, whom it names. */
 static json_t *problem_new(const struct condition *c, bool quorum)
 {
     const struct condition_kind *kind = &condition_kinds[c->code];
     json_t *shown = problem_json(c, quorum);
     const char *code = json_get_text(shown, "code");
-    const char *title = kind->severity == SEVERITY_STATE ? c->detail : json_get_text(shown, "title");
+    const char *title = kind->severity == SEVERITY_STATE || c->code == CONDITION_SENDER_STOPPED
+                            ? c->detail
+                            : json_get_text(shown, "title");
     json_t *problem =
         json_pack("{s:s, s:s, s:[o], s:o, s:s, s:s, s:s, s:s, s:b}", "group", kind->group ? kind->group : code, "code",
                   code, "nodes", alert_line(c->subject), "title", alert_line(title), "advice",
@@ -116,6 +118,8 @@ static void condition_alert(struct alert_observation *o, const struct alert_ledg
     }
     if (is_away) /* each further node is news, and the restarts of an upgrade must not add up */
         snprintf(key, sizeof key, "away %s", c->subject);
+    else if (c->code == CONDITION_SENDER_STOPPED) /* and so is each further account */
+        snprintf(key, sizeof key, "%s %s", c->code_text, c->subject);
     else
         snprintf(key, sizeof key, "%s%s", c->code_text, severity == SEVERITY_CRITICAL ? " grave" : "");
     json_t *problem = problem_add(o, key, c, severity == SEVERITY_CRITICAL);

@@ -3,9 +3,11 @@
 #include "node/transport/delivery/body_in.h"
 #include "node/transport/delivery/body_swap.h"
 #include "node/transport/delivery/delivery.h"
-#include "node/transport/inbound/stop.h"
 #include "node/transport/inbound/checks/checks.h"
+#include "node/transport/outbound/queue/deliver/stop.h"
 #include "protocol/session.h"
+
+#include <stdio.h>
 
 struct check_flow {
     struct body_reading reading;
@@ -17,6 +19,27 @@ struct check_flow {
     struct buf behalf_header;
     struct buf header; /* the session may be gone before the answer is there */
 };
+
+static void stop_done(void *arg)
+{
+    struct backend_op *op = arg;
+    op->done(op);
+}
+
+/* The check ends afterwards, because a node that shuts down waits for the operations of its sessions. */
+static void account_stop(struct worker_backend *w, struct backend_check *op, uint64_t account, unsigned refused_n)
+{
+    char reason[200];
+    snprintf(reason, sizeof reason, "the spam filter rejected %u of its messages within an hour, the last from %s",
+             refused_n, op->peer->address);
+    stop_sending(&(struct stop_request){.services = w->services,
+                                        .home = home_of(w),
+                                        .hostname = op->peer->local_name,
+                                        .account = account,
+                                        .reason = slice_str(reason),
+                                        .done = stop_done,
+                                        .arg = &op->op});
+}
 
 static void flow_end(struct check_flow *f, int status)
 {
@@ -38,6 +61,7 @@ static void flow_end(struct check_flow *f, int status)
     op->op.status = status;
     struct worker_backend *w = f->worker;
     unsigned refused_n = f->check.refused_n;
+    const uint64_t account = f->check.account;
     struct new_body *new_body = f->check.new_body;
     buf_close(&f->header);
     buf_close(&f->behalf_header);
@@ -45,7 +69,7 @@ static void flow_end(struct check_flow *f, int status)
     if (op->verdict >= CHECK_DEFER && (op->user || op->verdict_if_allowed >= CHECK_DEFER))
         new_body_free(&new_body);
     if (refused_n)
-        stop_sending(w, op, refused_n);
+        account_stop(w, op, account, refused_n);
     else if (new_body)
         body_swap(&w->backend, op, new_body);
     else

@@ -96,7 +96,7 @@ EXPECTED = {
     "user limit": ("D", {**USER, "daily": 0}), "user limit show": ("DHA=", USER),
     "user protocols show": ("DHA=", USER), "user app-password policy show": ("DHAU=", {"scope": "$user"}),
     "user leave": ("D", GONE), "user reinstate": ("D", USER), "user old-login": ("D", {**USER, "off": True}),
-    "user lock": ("DH", GONE), "user unlock": ("DH", USER),
+    "user lock": ("DH", GONE), "user unlock": ("DH", USER), "user resume": ("D", USER),
     "user hold": ("", GONE), "user release": ("", USER), "user retention": ("", {**USER, "days": "default"}),
     "user passwd": ("DH", {**GONE, "password": "a long enough password"}), "user reset-link": ("DH", USER),
     "user secured list": ("DH", USER), "user secured restore": ("DH", {**USER, "items": ["none"]}),

@@ -153,7 +153,8 @@ def stopped(t, mail, user):
                          (mail.users[0], b"Sending has been suspended for a user")):
         wait_for(lambda: any(subject in m for _, m in Imap(first, who).fetch_all("INBOX")[1]), 30, f"{who} is not told")
     check("no-sending" in first.ctl("user", "list").stdout, "user list does not say who is stopped")
-    wait_for(lambda: "users whose sending is suspended: 1" in first.ctl("status", ok=False).stdout, 30, "status does not say it")
+    wait_for(lambda: re.search(r"users whose sending is suspended: 1|was stopped from sending, because the spam filter rejected 3",
+                               first.ctl("status", ok=False).stdout), 30, "status does not say it")  # the first before format 8
     first.ctl("user", "unlock", user)
     check(submit("lunch", 2) is None, "the user may not send again")
     t.say("who sends spam sends nothing more, until an administrator lets him")

@@ -12,6 +12,7 @@ from support.mail import Smtp
 
 MANUAL = pathlib.Path(__file__).parents[3] / "docs/reference/jobs.md"
 OF_THE_LEADER = {"replicas", "upkeep", "acme", "directory-sync", "domain-quotas", "leavers", "expiry", "scheduling", "waiting-mail",
+                 "sender-stops",
                  "dkim-rotation", "bucket-backup", "domain-moves", "mail-reports", "domain-owners"}
 OF_ALL = {"watchdog", "janitor", "gossip", "peer-names", "receipts", "audit", "activity", "uptime", "alerts", "disk-usage", "cold-index",
           "certificates"}

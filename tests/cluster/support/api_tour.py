@@ -101,8 +101,8 @@ def users(api):
     api.call("user networks show", **ann)
     api.call("user vacation", text="Away", subject="Away", until="2099-01-08", **ann)
     api.call("user forward", targets=[BOB], keep=True, **ann)
-    for verb in ("hold", "release", "lock", "unlock", "show", "client-setup", "reset-link", "protocols show", "vacation show",
-                 "forward show"):
+    for verb in ("hold", "release", "lock", "unlock", "resume", "show", "client-setup", "reset-link", "protocols show",
+                 "vacation show", "forward show"):
         api.call(f"user {verb}", **ann)
     rows(api, "sieve forwards", "forwards")
     for verb in ("vacation", "forward"):

@@ -41,7 +41,7 @@ static const char *const harmless[] = {
     "user access messages",
     "undelete", "undelete list", "undelete matching",
     "user add", "user app-password add", "user hold", "user invite", "user name", "user reinstate", "user unlock",
-    "user secured restore",
+    "user resume", "user secured restore",
     "user limit", /* mail over it is deferred */
     "user old-login", /* the present address still logs in */
     "user reset-link", /* it gives the user a way in */

@@ -91,6 +91,12 @@ int queue_warnings_run(struct background_job *job)
     return rc;
 }
 
+int queue_stops_run(struct background_job *job)
+{
+    struct queue *q = job->state;
+    return !job_waits(job, q) && senders_upkeep(&q->dispatch.deliveries.senders) ? 0 : BACKGROUND_IDLE;
+}
+
 int queue_reports_run(struct background_job *job)
 {
     struct queue *q = job->state;
@@ -251,6 +257,11 @@ static double limited_read(void *arg)
 void queue_flush_host_marks(struct queue *q)
 {
     atomic_store(&q->flush_wanted, true);
+}
+
+void queue_complaint(struct queue *q, uint64_t account, struct slice complainant, int64_t submitted_ms)
+{
+    senders_complaint(&q->dispatch.deliveries.senders, account, complainant, submitted_ms);
 }
 
 void queue_callout(struct queue *q, struct callout *c)

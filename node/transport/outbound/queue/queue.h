@@ -60,6 +60,7 @@ int queue_release_run(struct background_job *job);
 int queue_quarantine_run(struct background_job *job);
 int queue_rotation_run(struct background_job *job);
 int queue_warnings_run(struct background_job *job);
+int queue_stops_run(struct background_job *job);
 int queue_reports_run(struct background_job *job);
 
 /* Starts the thread. Strings are copied. When replication runs. 0, or an error with detail and *q_r NULL. */
@@ -87,6 +88,10 @@ void queue_unreserve(struct queue *q, struct queue_reservation **r);
 /* The command took effect at `index` (struct propose) and made `item` (Result.id). body: the item's message, whole,
  * which need not be read again then; a reference is taken if there is room. Any thread. */
 void queue_leased(struct queue *q, struct queue_reservation **r, uint64_t item, uint64_t index, struct bytes *body);
+
+/* Records a complaint about a message that the account submitted at that time, which may stop the account (evidence.h). Each
+ * complainant counts once, without regard to case. Any thread; also after queue_stop. */
+void queue_complaint(struct queue *q, uint64_t account, struct slice complainant, int64_t submitted_ms);
 
 struct callout;
 /* Verifies a recipient at an old server (deliver/callout.h). Any thread; also after queue_stop. */

@@ -93,6 +93,7 @@ static bool recipient_take(void *arg, unsigned place, const struct store_queue_r
     a->places[a->mail.n] = place;
     a->aliases[a->mail.n] = arena_copy(&a->arena, r->alias);
     a->masks[a->mail.n] = mask_of(t, r);
+    a->masks[a->mail.n].is_forwarded = r->via.n > 0 && !slice_ieq(r->via, r->address);
     a->mail.recipients[a->mail.n] = (struct smtp_client_recipient){.address = arena_copy(&a->arena, r->address),
                                                                    .orcpt = arena_copy(&a->arena, r->orcpt),
                                                                    .notify = notify_of(r, &a->masks[a->mail.n])};

@@ -16,6 +16,7 @@ struct attempt_mask {
     struct slice address; /* empty: the target itself */
     bool from_postmaster; /* the postmaster who would get it belongs to another domain too */
     bool reports_success; /* the sender asked for NOTIFY=SUCCESS, which is not passed on */
+    bool is_forwarded;    /* it is the target of an alias, whether that is shown or not */
 };
 
 struct attempt {

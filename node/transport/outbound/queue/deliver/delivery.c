@@ -25,7 +25,8 @@ enum {
     TOUCH_WAIT_MS = 3000, /* a delivery waits that long for touch */
     CAPPED_MS = 60000,    /* and so long at least when no more may go out */
     DELAYED_AGAIN_MS = 1000,
-    CROWDED_MS = 30000, /* how long an attempt goes on after its first "too many connections" */
+    STOPPED_AGAIN_MS = 1000, /* by then its account is stopped, and the next lease holds it */
+    CROWDED_MS = 30000,      /* how long an attempt goes on after its first "too many connections" */
     /* A crash repeats uncommitted deliveries, so no transaction begins later than this after the first one. */
     UNCOMMITTED_MS = 10000,
 };
@@ -51,6 +52,7 @@ struct delivery {
     int64_t crowded_until_ms; /* steady; 0: no host has had too many connections */
     unsigned spent_after;     /* messages after which the last connection to this host took no more, or 0 */
     struct rcpt_batch batch;
+    struct sender_share share;
     uint64_t backoff_key, sender_key;
     int64_t commit_by_ms; /* steady; valid if batch.sent */
     struct queue_body body;
@@ -124,6 +126,7 @@ static void settle(struct delivery *d)
     if (!d->attempt.cluster)
         outages_settled(d->all->outages, &d->target);
     d->verdict = verdict_reach(&d->attempt, d->all->metrics);
+    senders_settled(&d->all->senders, &d->attempt);
     d->state = DELIVERY_OVER;
     if (!d->verdict.notices) {
         d->all->events->over(d->owner, d->verdict.packed);
@@ -284,6 +287,26 @@ static const struct target_events target_events = {target_use, target_end};
 
 /* ---- its connection, and the message ---- */
 
+/* Its sender's window may shorten the next transaction, or delay it. A stopped sender's mail goes back to the queue. */
+static void transaction_begin(struct delivery *d)
+{
+    struct smtp_outcome o;
+    struct smtp_client_mail *mail = rcpt_batch_next(&d->batch);
+    const enum share_verdict verdict = senders_admit(&d->all->senders, &d->share, &d->batch);
+    d->state = verdict == SENDER_MAY_SEND ? DELIVERY_SENDING : DELIVERY_BODY;
+    if (verdict == SENDER_MAY_SEND)
+        queue_conn_send(pool_conn(&d->user), mail);
+    if (verdict != SENDER_STOPPED)
+        return;
+    pool_release(&d->user);
+    d->attempt.unfinished = true;
+    outcome_set(&o, SMTP_DEFERRED, "4.7.0", "not tried: sending is suspended for this account");
+    if (rcpt_batch_has_result(&d->batch))
+        settle_all(d, &o);
+    else
+        give_back_for(d, STOPPED_AGAIN_MS);
+}
+
 static void send_now(struct delivery *d)
 {
     CRASH_MESSAGE(.hash = d->attempt.i.hash);
@@ -294,7 +317,6 @@ static void send_now(struct delivery *d)
         return;
     }
     rewrite_envelope(&d->rewritten, &d->attempt, &d->target.route, bytes_slice(d->body.bytes));
-    d->state = DELIVERY_SENDING;
     d->attempt.mail.body = d->rewritten.bytes ? d->rewritten.bytes : out->bytes;
     d->attempt.mail.skip = d->rewritten.bytes ? 0 : d->attempt.i.skip;
     d->attempt.mail.rest = !out->rest.n ? NULL : d->rewritten.bytes ? &d->rewritten.rest : &out->rest;
@@ -306,7 +328,7 @@ static void send_now(struct delivery *d)
     buf_append_slice(&d->front, buf_slice(&d->signing.fields));
     d->attempt.mail.front = buf_slice(&d->front);
     attempt_age_update(&d->attempt);
-    queue_conn_send(pool_conn(&d->user), rcpt_batch_next(&d->batch));
+    transaction_begin(d);
 }
 
 static void body_more(struct queue_body *b, int status)
@@ -396,6 +418,11 @@ static void message_signed(struct signing *s, int status)
     message_ready(container_of(s, struct delivery, signing), status);
 }
 
+static void share_resumed(struct sender_share *share)
+{
+    message_ready(container_of(share, struct delivery, share), 0);
+}
+
 static void connected(struct pool_user *u, bool reused)
 {
     struct delivery *d = container_of(u, struct delivery, user);
@@ -433,6 +460,7 @@ static void failed(struct pool_user *u, enum queue_conn_trouble t, const struct 
         target_tell(&d->target, u->fault, u->fault_why);
     if (d->state == DELIVERY_BODY)
         return; /* it is on its way, and is waited for */
+    sender_share_end(&d->share);
     if (t == QUEUE_CONN_REFUSED && refusal_classify(o) == REFUSAL_THROTTLE)
         backoff_count(d, o);
     if (must_stop(d))
@@ -487,6 +515,8 @@ static void confirm(struct pool_user *u)
 
 void deliveries_tick(struct deliveries *all)
 {
+    if (all->ground->draining) /* its news must be on the way before the runner ends */
+        senders_tick(&all->senders);
     while (!list_empty(&all->confirming)) {
         struct delivery *d = container_of(all->confirming.next, struct delivery, confirming);
         list_remove(&d->confirming);
@@ -557,6 +587,7 @@ static void done(struct pool_user *u, bool again)
 {
     struct delivery *d = container_of(u, struct delivery, user);
     list_remove(&d->confirming);
+    senders_answered(&d->share, &d->batch);
     if (sender_retry(d, again))
         return;
     bool was_sent = d->batch.sent;
@@ -652,6 +683,8 @@ struct delivery *delivery_new(struct deliveries *all, uint64_t item, uint32_t le
     queue_body_init(&d->body, &all->bodies, kept, body_more);
     signing_init(&d->signing, all->ground, all->dns, all->keys, message_signed);
     list_init(&d->confirming);
+    list_init(&d->share.link);
+    d->share.resume = share_resumed;
     return d;
 }
 
@@ -858,6 +891,7 @@ void delivery_free(struct delivery **dp)
     target_cancel(&d->target);
     pool_unpark(&d->user);
     list_remove(&d->confirming);
+    sender_share_end(&d->share);
     notice_free(&d->notice);
     signing_close(&d->signing);
     bytes_unref(&d->rewritten.bytes);
@@ -877,6 +911,7 @@ int deliveries_open(struct deliveries *all, struct ground *g, const struct deliv
     all->keys = keyring_new();
     policies_open(&all->policies, g);
     tally_open(&all->tally);
+    senders_open(&all->senders, g);
     int r = pool_open(&all->pool, g, &pool_events, c->ca_file, e);
     if (r == 0)
         r = dns_new(&g->loop.uv, &(struct dns_config){.servers = c->resolvers, .validates = c->dnssec, .watched = true},
@@ -898,6 +933,7 @@ void deliveries_close(struct deliveries *all)
     tokens_close(&all->tokens);
     policies_close(&all->policies);
     tally_close(&all->tally);
+    senders_close(&all->senders);
     dns_free(&all->dns);
 }
 

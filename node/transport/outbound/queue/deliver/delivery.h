@@ -15,6 +15,7 @@
 #include "node/transport/outbound/queue/deliver/metrics.h"
 #include "node/transport/outbound/queue/deliver/policies.h"
 #include "node/transport/outbound/queue/deliver/pool.h"
+#include "node/transport/outbound/queue/deliver/senders.h"
 #include "node/transport/outbound/queue/deliver/tally.h"
 #include "node/transport/outbound/queue/deliver/tokens.h"
 #include "node/transport/outbound/queue/deliver/touch.h"
@@ -42,6 +43,7 @@ struct deliveries {
     struct tokens tokens;
     struct pool pool;
     struct backoffs backoffs;
+    struct senders senders;
     struct outages *outages;
     struct queue_bodies bodies;
     struct touch touch;

@@ -1,5 +1,6 @@
 #include "node/transport/outbound/queue/deliver/rcpt_batch.h"
 
+#include "base/hash.h"
 #include "node/transport/outbound/queue/deliver/refusal.h"
 
 #include <stdio.h>
@@ -42,6 +43,21 @@ struct smtp_client_mail *rcpt_batch_next(struct rcpt_batch *b)
         }
     ENSURE(b->mail.n > 0);
     return &b->mail;
+}
+
+/* Selection sampling (Knuth's algorithm S), which keeps their order. */
+void rcpt_batch_sample(struct rcpt_batch *b, size_t count)
+{
+    const struct smtp_client_mail *all = &b->attempt->mail;
+    size_t left = 0;
+    for (size_t i = 0; i < all->n; i++)
+        left += b->states[i] == PENDING;
+    b->mail.n = 0;
+    for (size_t i = 0; left > 0 && b->mail.n < count; i++)
+        if (b->states[i] == PENDING && checksum64(all->recipients[i].address) % left-- < count - b->mail.n) {
+            b->members[b->mail.n] = i;
+            b->recipients[b->mail.n++] = all->recipients[i];
+        }
 }
 
 /* ---- the replies of a transaction ---- */

@@ -34,6 +34,9 @@ void rcpt_batch_init(struct rcpt_batch *b, struct attempt *a); /* after attempt_
 void rcpt_batch_host(struct rcpt_batch *b); /* a new address: all unfinished recipients are offered there */
 /* The attempt's mail with the recipients of the next transaction; valid until rcpt_batch_answered. */
 struct smtp_client_mail *rcpt_batch_next(struct rcpt_batch *b);
+/* Replaces that transaction's recipients by `count` of all that are pending, which must be no more than it had. They are picked
+ * by hash, so their replies are a fair sample of a list that is sorted in any way. */
+void rcpt_batch_sample(struct rcpt_batch *b, size_t count);
 /* Takes that transaction's outcomes. open: the connection can be used again. reused: it had carried mail before, so that
  * its end, or its recipient limit, says nothing about a new one. */
 enum rcpt_batch_step rcpt_batch_answered(struct rcpt_batch *b, bool open, bool reused);

@@ -180,3 +180,14 @@ bool refusal_is_of_sender(const struct smtp_outcome *o, bool at_rcpt)
         return true;
     return !at_rcpt && o->code != 552 && !gives_subject(o, "346");
 }
+
+bool refusal_is_unknown_recipient(const struct smtp_outcome *o)
+{
+    static const char *const codes[] = {"5.1.1", "5.1.6", "5.1.10", "5.2.1", NULL};
+    static const char *const full_words[] = {"full", "quota", NULL};
+    if (o->kind != SMTP_FAILED || o->code < 500 || says(o, source_words))
+        return false;
+    if (gives_any(o, codes))
+        return true;
+    return !gives_subject(o, "27") && says(o, recipient_words) && !says(o, policy_words) && !says(o, full_words);
+}

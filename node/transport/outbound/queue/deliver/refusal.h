@@ -29,5 +29,8 @@ bool refusal_may_be_long_sender(const struct smtp_outcome *o);
 /* Whether the server refuses the sender's address, domain or reputation, and not a recipient or the form of the message.
  * at_rcpt: it is the reply to RCPT. */
 bool refusal_is_of_sender(const struct smtp_outcome *o, bool at_rcpt);
+/* Whether a reply to RCPT says that the mailbox does not exist or is closed. A full mailbox, a blocked sender and a reply that gives
+ * no reason do not. */
+bool refusal_is_unknown_recipient(const struct smtp_outcome *o);
 
 #endif
