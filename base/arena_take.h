@@ -13,4 +13,12 @@ static inline struct slice arena_take(struct arena *a, struct buf *b)
     return copy;
 }
 
+/* The same, with a NUL after the copy. */
+static inline char *arena_take_str(struct arena *a, struct buf *b)
+{
+    char *copy = arena_str(a, buf_slice(b));
+    buf_close(b);
+    return copy;
+}
+
 #endif

@@ -122,6 +122,29 @@ void buf_printf(struct buf *b, const char *format, ...)
     poison_from(b, b->end);
 }
 
+void buf_append_quoted(struct buf *b, struct slice s)
+{
+    buf_append_byte(b, '"');
+    for (size_t i = 0; i < s.n; i++) {
+        if (s.p[i] == '"' || s.p[i] == '\\')
+            buf_append_byte(b, '\\');
+        buf_append_byte(b, s.p[i]);
+    }
+    buf_append_byte(b, '"');
+}
+
+const char *buf_terminate(struct buf *b)
+{
+    buf_append_byte(b, 0);
+    return (const char *)b->base + b->start;
+}
+
+void buf_set(struct buf *b, struct slice s)
+{
+    buf_clear(b);
+    buf_append_slice(b, s);
+}
+
 void buf_consume(struct buf *b, size_t n)
 {
     ENSURE(n <= buf_len(b));

@@ -13,6 +13,9 @@ struct buf {
 void buf_close(struct buf *b); /* all zero is an empty one, and so it is again */
 void buf_wipe(struct buf *b);  /* the same, after a secret */
 
+/* The type of a local buffer that is closed when its scope ends: `AUTO_BUF text = {};`. */
+#define AUTO_BUF __attribute__((cleanup(buf_close))) struct buf
+
 static inline size_t buf_len(const struct buf *b)
 {
     return b->end - b->start;
@@ -32,6 +35,12 @@ void buf_append_str(struct buf *b, const char *s);
 void buf_append_byte(struct buf *b, uint8_t c);
 void buf_append_u64(struct buf *b, uint64_t v); /* decimal */
 void buf_printf(struct buf *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Appends s in double quotes, with a backslash before each quote and backslash. */
+void buf_append_quoted(struct buf *b, struct slice s);
+/* Appends a NUL, and returns the live bytes as a string; valid until the next call that changes b. */
+const char *buf_terminate(struct buf *b);
+/* Replaces the contents. s must not point into b. */
+void buf_set(struct buf *b, struct slice s);
 void buf_consume(struct buf *b, size_t n);  /* n <= buf_len */
 void buf_truncate(struct buf *b, size_t n); /* keeps the first n bytes */
 /* Drops what is in it; keeps the memory unless it has grown past 64 KiB. */

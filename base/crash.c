@@ -65,10 +65,7 @@ void crash_text(char *out, size_t size, const char *text)
 /* Never 0. Fingerprints are stored and sent to other nodes, so this function must not change. */
 static uint64_t mix(uint64_t a, uint64_t b)
 {
-    uint8_t both[16];
-    put_le64(both, a);
-    put_le64(both + 8, b);
-    return checksum64(slice_make(both, sizeof both)) | 1;
+    return checksum64_pair(a, b) | 1;
 }
 
 static uint64_t mix_text(uint64_t a, const char *text)

@@ -20,4 +20,12 @@ static inline struct slice domain_part(struct slice address)
     return domain.n < address.n ? domain : slice_from(address, address.n);
 }
 
+/* Whether `name` is the domain or one of its subdomains, ignoring ASCII case. */
+static inline bool domain_is_within(struct slice name, struct slice domain)
+{
+    if (name.n <= domain.n)
+        return slice_ieq(name, domain);
+    return name.p[name.n - domain.n - 1] == '.' && slice_ieq(slice_from(name, name.n - domain.n), domain);
+}
+
 #endif

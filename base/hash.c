@@ -1,5 +1,6 @@
 #include "base/hash.h"
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #include <openssl/evp.h>
@@ -142,4 +143,12 @@ void random_bytes(void *p, size_t n)
         at += part;
         n -= part;
     }
+}
+
+uint64_t checksum64_pair(uint64_t a, uint64_t b)
+{
+    uint8_t both[16];
+    put_le64(both, a);
+    put_le64(both + 8, b);
+    return checksum64(slice_make(both, sizeof both));
 }

@@ -26,6 +26,7 @@ int hex_value(uint8_t c);                    /* of a digit, either case; -1 */
 int hex_decode(struct slice in, uint8_t *out, size_t out_n);
 /* XXH3 64 bits: detects damage, not malice. */
 uint64_t checksum64(struct slice s);
+uint64_t checksum64_pair(uint64_t a, uint64_t b); /* of both in little-endian order */
 /* XXH3 128 bits, for digests of state. */
 struct sum128 {
     uint64_t lo, hi;

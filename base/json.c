@@ -41,3 +41,26 @@ bool json_append(struct buf *out, const json_t *value, size_t flags)
 {
     return json_dump_callback(value, append, out, flags) == 0;
 }
+
+void json_set_int(json_t *object, const char *key, json_int_t value)
+{
+    json_object_set_new(object, key, json_integer(value));
+}
+
+struct slice json_slice_at(const json_t *array, size_t i)
+{
+    return slice_str(json_string_value(json_array_get(array, i)));
+}
+
+bool json_array_has(const json_t *array, const json_t *value)
+{
+    JSON_EACH(item, array)
+        if (json_equal(item, value))
+            return true;
+    return false;
+}
+
+json_t *json_parse(struct slice text, size_t flags)
+{
+    return text.n ? json_loadb((const char *)text.p, text.n, flags, NULL) : NULL;
+}

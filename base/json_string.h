@@ -16,6 +16,14 @@ static inline json_t *json_of_slice(struct slice text)
     return json_stringn(text.n ? (const char *)text.p : "", text.n);
 }
 
+/* The same of a buffer, which it closes. */
+static inline json_t *json_of_buf(struct buf *text)
+{
+    json_t *string = json_of_slice(buf_slice(text));
+    buf_close(text);
+    return string;
+}
+
 static inline bool json_member_is(const json_t *object, const char *key, const char *text)
 {
     return strcmp(json_get_text(object, key), text) == 0;

@@ -36,4 +36,14 @@ static inline void list_remove(struct list *item)
 #define LIST_EACH(it, tmp, head)                                                                                       \
     for (struct list *it = (head)->next, *tmp = it->next; it != (head); it = tmp, tmp = it->next)
 
+/* The struct that has `link` at this offset; NULL if `link` is the head. */
+static inline void *list_item(const struct list *head, struct list *link, size_t offset)
+{
+    return link == head ? NULL : (char *)link - offset;
+}
+/* As LIST_EACH, but `item` points to each `type`, which is linked through its `member`. The body may remove or free `item`. */
+#define LIST_EACH_OF(type, item, head, member)                                                                         \
+    for (type *item = list_item(head, (head)->next, offsetof(type, member)), *item##_next;                             \
+         item && (item##_next = list_item(head, item->member.next, offsetof(type, member)), true); item = item##_next)
+
 #endif

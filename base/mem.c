@@ -5,6 +5,7 @@
 #include "base/log_output.h"
 #include "base/poison.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -173,6 +174,23 @@ char *arena_str(struct arena *a, struct slice s)
     if (s.n)
         memcpy(p, s.p, s.n);
     return p;
+}
+
+struct slice arena_lower(struct arena *a, struct slice s)
+{
+    return slice_lower(arena_alloc(a, s.n + 1), s);
+}
+
+char *arena_vprintf(struct arena *a, const char *format, va_list args)
+{
+    va_list again;
+    va_copy(again, args);
+    const int n = vsnprintf(NULL, 0, format, again);
+    va_end(again);
+    ENSURE(n >= 0);
+    char *text = arena_alloc(a, (size_t)n + 1);
+    vsnprintf(text, (size_t)n + 1, format, args);
+    return text;
 }
 
 void arena_reset(struct arena *a)

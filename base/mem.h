@@ -4,6 +4,7 @@
 
 #include "base/slice.h"
 
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdckdint.h>
 
@@ -22,6 +23,14 @@ void mem_will_fill(void *p, size_t n);
 _Noreturn void mem_lacking(size_t n);
 /* For secrets: not elided by the compiler. */
 void mem_wipe(void *p, size_t n);
+
+/* Passes ownership on: yields the value of a pointer variable, and sets the variable to nullptr. */
+#define PTR_TAKE(pointer)                                                                                              \
+    ({                                                                                                                 \
+        typeof(pointer) *giver_ = &(pointer), taken_ = *giver_;                                                        \
+        *giver_ = nullptr;                                                                                             \
+        taken_;                                                                                                        \
+    })
 
 /* Makes room for one more item in a heap array that has `count` of them. Its capacity begins at `first`, and doubles. */
 #define ARRAY_GROW(items, count, capacity, first)                                                                      \
@@ -57,8 +66,13 @@ struct arena {
 void *arena_alloc(struct arena *a, size_t n);                                /* 16-byte aligned, zeroed */
 [[nodiscard]] void *arena_array(struct arena *a, size_t count, size_t size); /* as mem_array */
 struct slice arena_copy(struct arena *a, struct slice s);
-char *arena_str(struct arena *a, struct slice s); /* adds a NUL */
-void arena_reset(struct arena *a);                /* frees all but one block */
+char *arena_str(struct arena *a, struct slice s);          /* adds a NUL */
+struct slice arena_lower(struct arena *a, struct slice s); /* ASCII letters in lower case; a NUL follows */
+char *arena_vprintf(struct arena *a, const char *format, va_list args) __attribute__((format(printf, 2, 0)));
+void arena_reset(struct arena *a); /* frees all but one block */
 void arena_close(struct arena *a);
+
+/* The type of a local arena that is closed when its scope ends: `AUTO_ARENA scratch = {};`. */
+#define AUTO_ARENA __attribute__((cleanup(arena_close))) struct arena
 
 #endif

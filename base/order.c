@@ -1,6 +1,6 @@
 #include "base/order.h"
 
-#include "base/slice.h"
+#include "base/buf.h"
 
 int order_u32(const void *a, const void *b)
 {
@@ -12,6 +12,23 @@ int order_u64(const void *a, const void *b)
 {
     const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
     return (x > y) - (x < y);
+}
+
+int order_i64(const void *a, const void *b)
+{
+    const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+    return (x > y) - (x < y);
+}
+
+int order_le64(const void *a, const void *b)
+{
+    const uint64_t x = get_le64(a), y = get_le64(b);
+    return (x > y) - (x < y);
+}
+
+int order_chars(const void *a, const void *b)
+{
+    return strcmp(a, b);
 }
 
 int order_slice(const void *a, const void *b)

@@ -2,11 +2,6 @@
 
 #include "base/err.h"
 
-static uint8_t ascii_lower(uint8_t c)
-{
-    return c >= 'A' && c <= 'Z' ? (uint8_t)(c | 0x20) : c;
-}
-
 int slice_cmp(struct slice a, struct slice b)
 {
     size_t n = a.n < b.n ? a.n : b.n;
@@ -70,4 +65,102 @@ int slice_u64(struct slice s, uint64_t max, uint64_t *out_r)
     }
     *out_r = v;
     return 0;
+}
+
+uint64_t slice_u64_or(struct slice s, uint64_t max, uint64_t otherwise)
+{
+    uint64_t n;
+    return slice_u64(s, max, &n) == 0 ? n : otherwise;
+}
+
+bool slice_iskip(struct slice *rest, const char *prefix)
+{
+    if (!slice_istarts(*rest, slice_str(prefix)))
+        return false;
+    *rest = slice_from(*rest, strlen(prefix));
+    return true;
+}
+
+size_t slice_count(struct slice s, uint8_t c)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < s.n; i++)
+        n += s.p[i] == c;
+    return n;
+}
+
+bool slice_copy(char *out, size_t size, struct slice s)
+{
+    const size_t n = s.n < size ? s.n : size - 1;
+    if (n)
+        memcpy(out, s.p, n);
+    out[n] = 0;
+    return n == s.n;
+}
+
+struct slice slice_lower(void *out, struct slice s)
+{
+    for (size_t i = 0; i < s.n; i++)
+        ((uint8_t *)out)[i] = ascii_lower(s.p[i]);
+    return slice_make(out, s.n);
+}
+
+size_t slice_span(struct slice s, const char *set)
+{
+    size_t n = 0;
+    while (n < s.n && ascii_is_in(s.p[n], set))
+        n++;
+    return n;
+}
+
+size_t slice_cspan(struct slice s, const char *set)
+{
+    size_t n = 0;
+    while (n < s.n && !ascii_is_in(s.p[n], set))
+        n++;
+    return n;
+}
+
+size_t slice_span_alnum(struct slice s, const char *also)
+{
+    size_t n = 0;
+    while (n < s.n && (ascii_is_alnum(s.p[n]) || ascii_is_in(s.p[n], also)))
+        n++;
+    return n;
+}
+
+size_t slice_span_visible(struct slice s, const char *except)
+{
+    size_t n = 0;
+    while (n < s.n && s.p[n] > ' ' && s.p[n] <= '~' && !ascii_is_in(s.p[n], except))
+        n++;
+    return n;
+}
+
+bool slice_is_alnum(struct slice s, const char *also)
+{
+    return slice_span_alnum(s, also) == s.n;
+}
+
+bool slice_is_visible(struct slice s, const char *except)
+{
+    return slice_span_visible(s, except) == s.n;
+}
+
+bool slice_has_any(struct slice s, const char *set)
+{
+    return slice_cspan(s, set) < s.n;
+}
+
+bool slice_has_control(struct slice s)
+{
+    for (size_t i = 0; i < s.n; i++)
+        if (s.p[i] < ' ' || s.p[i] == 0x7f)
+            return true;
+    return false;
+}
+
+bool slice_is_within(struct slice path, struct slice top)
+{
+    return slice_eq(slice_first(path, top.n), top) && (path.n == top.n || path.p[top.n] == '/');
 }

@@ -12,4 +12,22 @@ static inline struct slice split_next(struct slice *rest, uint8_t separator)
     return field;
 }
 
+/* Whether `wanted` is one of the fields of `list`. An empty last field does not count. */
+static inline bool split_has(struct slice list, uint8_t separator, struct slice wanted)
+{
+    while (list.n > 0)
+        if (slice_eq(split_next(&list, separator), wanted))
+            return true;
+    return false;
+}
+
+/* The same, ignoring ASCII case. */
+static inline bool split_ihas(struct slice list, uint8_t separator, struct slice wanted)
+{
+    while (list.n > 0)
+        if (slice_ieq(split_next(&list, separator), wanted))
+            return true;
+    return false;
+}
+
 #endif

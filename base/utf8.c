@@ -56,6 +56,36 @@ bool utf8_valid(struct slice s)
     return true;
 }
 
+struct slice utf8_take(struct slice *rest, int32_t *code_r)
+{
+    const int n = utf8_step(rest->p, rest->n, code_r);
+    if (n <= 0)
+        *code_r = -1;
+    return slice_take(rest, n > 0 ? (size_t)n : 1);
+}
+
+struct slice utf8_cut(struct slice s, size_t max)
+{
+    while (max > 0 && max < s.n && is_tail(s.p[max]))
+        max--;
+    return slice_first(s, max);
+}
+
+bool utf8_is_control(int32_t code)
+{
+    return code < ' ' || (code >= 0x7f && code < 0xa0) || code == 0x2028 || code == 0x2029;
+}
+
+bool utf8_is_line(struct slice s)
+{
+    for (int32_t code; s.n > 0;) {
+        utf8_take(&s, &code);
+        if (utf8_is_control(code))
+            return false;
+    }
+    return true;
+}
+
 void utf8_append_replacement(struct buf *out)
 {
     buf_append(out, "\xef\xbf\xbd", 3);

@@ -1,5 +1,6 @@
 #include "ctl/accounts.h"
 
+#include "base/arena_take.h"
 #include "base/buf.h"
 #include "protocol/csv/csv_table.h"
 #include "protocol/admin/invisible.h"
@@ -37,9 +38,7 @@ const char *accounts_expand(struct arena *arena, const char *text, struct slice 
             buf_append_byte(&b, (uint8_t)*text);
         text += *text == '%' && text[1] && strchr("und", text[1]);
     }
-    const char *out = arena_str(arena, buf_slice(&b));
-    buf_close(&b);
-    return out;
+    return arena_take_str(arena, &b);
 }
 
 static const char *copy(struct accounts *a, const char *text)
@@ -149,9 +148,7 @@ static const char *invisible_note(struct accounts *a, unsigned first_line, unsig
     if (count > 1)
         buf_printf(&b, " and %u more", count - 1);
     buf_append_str(&b, ": the password contains an invisible character, such as a tab, which was kept.");
-    const char *note = arena_str(&a->arena, buf_slice(&b));
-    buf_close(&b);
-    return note;
+    return arena_take_str(&a->arena, &b);
 }
 
 int accounts_parse(struct accounts *a, struct slice text, const struct moving *otherwise, struct err_detail *e)

@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/task.h"
+#include "base/utf8.h"
 #include "protocol/admin/readable.h"
 #include "protocol/admin/result.h"
 #include "protocol/csv/apply_input.h"
@@ -123,9 +124,7 @@ static bool file_send(struct talk *t, struct slice rest)
         while (piece.n < rest.n && piece.n > 0 && piece.p[piece.n - 1] != '\n')
             piece.n--;
         if (piece.n == 0) /* a longer line, such as a script, is split between characters */
-            piece = slice_first(rest, PIECE_MAX);
-        while (piece.n < rest.n && (rest.p[piece.n] & 0xc0) == 0x80)
-            piece.n--;
+            piece = utf8_cut(rest, PIECE_MAX);
         if (!piece_send(t, piece))
             return false;
         rest = slice_from(rest, piece.n);
@@ -146,13 +145,12 @@ static void shown_add(struct talk *t, const char *text)
 /* An export is read by programs, and keeps its A-labels. */
 static void lines_print(const struct talk *t, const char *text, FILE *to)
 {
-    struct buf shown = {0};
+    AUTO_BUF shown = {};
     if (t->o->json || strcmp(t->o->verb->name, "export") == 0)
         buf_append_str(&shown, text);
     else
         readable_write(slice_str(text), &shown);
     ctl_print_escaped(to, buf_slice(&shown));
-    buf_close(&shown);
 }
 
 /* What the answer has of them, and all that follow. to NULL: into the answer of --json. */
@@ -362,7 +360,7 @@ static enum ctl_exit planned(struct talk *t)
                                       "or delete their rows, and import the file again.",
                                       t->without_address));
     char *question = asked ? mem_strdup(asked) : NULL;
-    json_t *preview = json_incref(json_object_get(t->answer.data, "preview"));
+    json_auto_t *preview = json_incref(json_object_get(t->answer.data, "preview"));
     bool good = lines_take(t, t->o->json ? NULL : stdout);
     fflush(stdout);
     if (good && (ctl_flag(t->o, "dry_run") || changes == 0))
@@ -372,7 +370,6 @@ static enum ctl_exit planned(struct talk *t)
     else if (good && agreed(t, question, preview) && (!passwords || passwords_take(t)))
         t->code = run(t);
     mem_free(question);
-    json_decref(preview);
     return t->code;
 }
 

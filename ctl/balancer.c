@@ -50,7 +50,7 @@ static int family_of(const json_t *address)
 
 static int addresses_check(const json_t *args, struct err_detail *e)
 {
-    json_t *all = json_array();
+    json_auto_t *all = json_array();
     int rc = 0;
     json_array_extend(all, json_object_get(args, "shared_address"));
     json_array_extend(all, json_object_get(args, "balancers"));
@@ -62,7 +62,6 @@ static int addresses_check(const json_t *args, struct err_detail *e)
             if (json_equal(json_array_get(all, i), json_array_get(all, k)))
                 rc = err_set(e, ERR_INVALID, "%s is given twice", text);
     }
-    json_decref(all);
     return rc;
 }
 

@@ -159,15 +159,13 @@ int balancer_local_merge(struct buf *config, struct slice local, const char *pat
 int balancer_local_add(struct buf *config, struct err_detail *e)
 {
     const char *path = getenv("MERLION_HAPROXY_LOCAL");
-    struct buf local = {0};
+    AUTO_BUF local = {};
     path = path ? path : "/etc/merlion/haproxy-local.cfg";
     if (access(path, F_OK) != 0)
         return 0;
     uint8_t *bytes = buf_reserve(&local, LOCAL_MAX + 1);
     const ssize_t n = file_read_start(AT_FDCWD, path, bytes, LOCAL_MAX + 1);
-    int rc = n < 0           ? err_set(e, ERR_IO, "cannot read %s: %s", path, strerror(errno))
-             : n > LOCAL_MAX ? err_set(e, ERR_INVALID, "%s is larger than 1 MiB", path)
-                             : balancer_local_merge(config, slice_make(bytes, (size_t)n), path, e);
-    buf_close(&local);
-    return rc;
+    return n < 0           ? err_set(e, ERR_IO, "cannot read %s: %s", path, strerror(errno))
+           : n > LOCAL_MAX ? err_set(e, ERR_INVALID, "%s is larger than 1 MiB", path)
+                           : balancer_local_merge(config, slice_make(bytes, (size_t)n), path, e);
 }

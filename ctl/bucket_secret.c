@@ -2,7 +2,6 @@
 
 #include "ctl/prompt.h"
 #include "protocol/admin/codec.h"
-#include "protocol/admin/routes.h"
 
 #include <unistd.h>
 

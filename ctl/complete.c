@@ -44,7 +44,7 @@ static void choices_offer(const struct admin_arg *a, const char *begun, struct b
 /* They stand in the usage, as "[--quota". */
 void complete_options(const struct admin_verb *verb, const char *begun, struct buf *out)
 {
-    struct buf usage = {0};
+    AUTO_BUF usage = {};
 
     if (verb)
         help_usage(verb, &usage);
@@ -55,14 +55,11 @@ void complete_options(const struct admin_verb *verb, const char *begun, struct b
     else if (verb && verb->preview)
         buf_append_str(&usage, " --preview --dry-run");
     for (struct slice rest = buf_slice(&usage); rest.n > 0;) {
-        size_t n = 0;
-        while (n < rest.n && (rest.p[n] == '-' || (rest.p[n] >= 'a' && rest.p[n] <= 'z')))
-            n++;
+        size_t n = slice_span(rest, "-abcdefghijklmnopqrstuvwxyz");
         if (n > 2 && rest.p[0] == '-' && rest.p[1] == '-')
             offer(slice_first(rest, n), begun, out);
         rest = slice_from(rest, n + 1);
     }
-    buf_close(&usage);
 }
 
 static const struct admin_arg *arg_next(const struct options *o)

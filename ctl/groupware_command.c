@@ -53,8 +53,8 @@ int groupware_users_list(const struct options *o, struct moving pattern, bool mu
         return err_set(e, ERR_INVALID, "--login must contain %%u or %%n, or all users would get the same data");
     const bool is_directory =
         !groupware_is_server(pattern.from) && !strstr(pattern.from, "%u") && !strstr(pattern.from, "%n");
-    json_t *path = json_sprintf("%s%s", pattern.from, is_directory ? "/%u" : "");
-    json_t *args = json_pack("{s:s*}", "domain", json_get_string(o->args, "domain"));
+    json_auto_t *path = json_sprintf("%s%s", pattern.from, is_directory ? "/%u" : "");
+    json_auto_t *args = json_pack("{s:s*}", "domain", json_get_string(o->args, "domain"));
     pattern.from = json_string_value(path);
     int rc = connection_open(&c, o, o->timeout_s, e);
     if (rc == 0 && !json_get_string(o->args, "domain") && strstr(pattern.from, "%n") && !strstr(pattern.from, "%d"))
@@ -72,8 +72,6 @@ int groupware_users_list(const struct options *o, struct moving pattern, bool mu
     if (rc == 0 && a->n == 0)
         rc = err_set(e, ERR_NOTFOUND, "there is no user for %s", pattern.from);
     connection_close(&c);
-    json_decref(args);
-    json_decref(path);
     return rc;
 }
 

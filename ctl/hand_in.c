@@ -281,10 +281,7 @@ static void late_add(struct handing *x, size_t position)
 static void late_note(struct handing *x, const json_t *lacks)
 {
     const size_t non_mail = x->run.box->has_non_mail ? first_from(x->source, source_non_mail_get(x->source)) : 0;
-    size_t i;
-    json_t *uid;
-    json_array_foreach(lacks, i, uid)
-    {
+    JSON_EACH(uid, lacks) {
         size_t at = first_from(x->source, (uint32_t)json_integer_value(uid));
         if (at < non_mail) {
             x->h->earlier--;

@@ -1,6 +1,5 @@
 /* Connects the sources of calendars and contacts (ctl/groupware) to an import's connection, credentials and report. */
 #include "base/clock.h"
-#include "base/json.h"
 #include "base/task.h"
 #include "base/percent.h"
 #include "ctl/groupware/sources.h"

@@ -1,7 +1,6 @@
 /* The end of a user's import: decides for each mailbox whether the source's flag changes and deletions are applied, and reports every
  * difference that remains. A message that the source lacks was either deleted there, or lost by a bad copy. On the thread of that
  * user's import. */
-#include "base/json.h"
 #include "ctl/hand_in_internal.h"
 #include "protocol/imap/text.h"
 
@@ -194,13 +193,12 @@ static int unvisited_list(struct handing *x, json_t *names)
 /* A folder that was left out or could not be opened is listed, but was not visited. The node normalizes names. */
 static bool is_listed(const struct source *s, const char *name)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct slice stored;
     bool is_found = false;
     for (size_t k = 0; k < s->mailbox_n && !is_found; k++)
         is_found =
             imap_name_read(&a, true, slice_str(s->mailbox[k].name), &stored) == 0 && slice_eq(stored, slice_str(name));
-    arena_close(&a);
     return is_found;
 }
 
@@ -209,7 +207,7 @@ static int gone_reconcile(struct handing *x)
     struct stat st;
     if (stat(x->h->who->from, &st) == 0 && S_ISREG(st.st_mode))
         return 0;
-    json_t *names = json_array();
+    json_auto_t *names = json_array();
     int rc = unvisited_list(x, names);
     for (size_t i = json_array_size(names); i > 0 && rc == 0; i--) { /* subfolders first */
         const struct source_mailbox box = {.name = json_string_value(json_array_get(names, i - 1))};
@@ -217,7 +215,6 @@ static int gone_reconcile(struct handing *x)
             rc =
                 run_reconcile(x, (struct mailbox_run){.box = &box, .is_gone = true, .is_incomplete = x->lacks_folders});
     }
-    json_decref(names);
     return rc;
 }
 

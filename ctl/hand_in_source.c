@@ -46,8 +46,7 @@ int handing_source_name(struct handing *x)
     struct admin_answer a;
     struct buf address = {0};
     source_address_write(x->source, &address);
-    buf_append_byte(&address, 0);
-    json_t *line = json_pack("{s:o}", "source", report_string((const char *)buf_slice(&address).p));
+    json_t *line = json_pack("{s:o}", "source", report_string(buf_terminate(&address)));
     buf_close(&address);
     int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
     if (rc)

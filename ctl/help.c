@@ -72,11 +72,10 @@ void help_wrap(struct slice text, struct buf *out)
 
 void help_item(int width, const char *term, const char *text, const char *more, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     buf_printf(&line, "  %-*s  %s%s", width, term, text, more);
     help_wrap(buf_slice(&line), out);
-    buf_close(&line);
 }
 
 void help_line(int width, const char *command, struct buf *out)
@@ -162,7 +161,7 @@ void help_usage(const struct admin_verb *verb, struct buf *out)
 
 static void arguments_write(const struct admin_verb *verb, struct buf *out)
 {
-    struct buf list = {0};
+    AUTO_BUF list = {};
     char name[64], choices[128];
 
     for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
@@ -185,7 +184,6 @@ static void arguments_write(const struct admin_verb *verb, struct buf *out)
         buf_append_str(out, "\nArguments:\n");
         buf_append_slice(out, buf_slice(&list));
     }
-    buf_close(&list);
 }
 
 static void indented(const char *lines, struct buf *out)

@@ -28,8 +28,7 @@ void http_client_free(struct http_client **client)
 {
     if (*client)
         libcurl_request_close(&(*client)->curl);
-    mem_free(*client);
-    *client = NULL;
+    mem_free(PTR_TAKE(*client));
 }
 
 static void head_read(struct http_client *c)

@@ -167,7 +167,7 @@ static void progress_json_show(struct work *w)
 /* A terminal's line is overwritten; a log gets a new one. */
 static void progress_show(struct work *w, bool is_terminal)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
     size_t begun = atomic_load(&w->next), all = w->accounts.n;
     uint64_t scanned = atomic_load(&w->progress.scanned);
     buf_append_str(&line, is_terminal ? "\r\033[K" : "");
@@ -187,7 +187,6 @@ static void progress_show(struct work *w, bool is_terminal)
         buf_append_str(&line, ", stopping");
     buf_append_str(&line, is_terminal ? "" : "\n");
     fwrite(buf_slice(&line).p, 1, buf_len(&line), stderr);
-    buf_close(&line);
 }
 
 static void run(struct work *w)
@@ -306,7 +305,7 @@ static json_int_t total(const json_t *rows, const char *name)
 static json_t *summary_json(const struct work *w, const json_t *rows, bool whole)
 {
     static const char *const rare[][2] = {{"waiting", "left for --last"}, {"discarded", "deleted at the source"}};
-    struct buf b = {0};
+    AUTO_BUF b = {};
     json_int_t found = total(rows, "found");
     const char *noun = is_mail(w->o) ? "message" : "item";
     if (ctl_flag(w->o, "check"))
@@ -341,9 +340,7 @@ static json_t *summary_json(const struct work *w, const json_t *rows, bool whole
         buf_printf(&b, " The import %s incomplete: see above.", hand_in_is_dry(w->o) ? "would be" : "is");
     if (hand_in_is_dry(w->o))
         buf_append_str(&b, " Dry run: nothing was changed.");
-    json_t *summary = json_stringn((const char *)buf_slice(&b).p, buf_len(&b));
-    buf_close(&b);
-    return summary;
+    return json_stringn((const char *)buf_slice(&b).p, buf_len(&b));
 }
 
 static void advice_add(const struct work *w, json_t *notes)

@@ -1,6 +1,8 @@
 /* Leaves out and renames the folders of a source. Pure. */
 #include "ctl/import_folders.h"
 
+#include "base/json.h"
+
 #include <fnmatch.h>
 #include <stdio.h>
 
@@ -25,16 +27,13 @@ static struct slice name_trim(struct slice name)
 /* Only * is special, so that "[Gmail]/Spam" means what it says. */
 static bool pattern_matches(const char *pattern, const char *name)
 {
-    struct buf escaped = {0};
+    AUTO_BUF escaped = {};
     for (struct slice rest = name_trim(slice_str(pattern)); rest.n; rest = slice_from(rest, 1)) {
         if (strchr("[?\\", rest.p[0]))
             buf_append_byte(&escaped, '\\');
         buf_append_byte(&escaped, rest.p[0]);
     }
-    buf_append_byte(&escaped, 0);
-    bool matches = fnmatch((const char *)buf_slice(&escaped).p, name, FNM_CASEFOLD | FNM_LEADING_DIR) == 0;
-    buf_close(&escaped);
-    return matches;
+    return fnmatch(buf_terminate(&escaped), name, FNM_CASEFOLD | FNM_LEADING_DIR) == 0;
 }
 
 /* NULL if the rule does not apply. An empty NEW moves the subfolders of OLD to the top. */
@@ -43,14 +42,12 @@ static const char *renamed(struct arena *a, struct slice rule, struct slice name
     const size_t equals = slice_find(rule, '=');
     const struct slice from = name_trim(slice_first(rule, equals)), to = name_trim(slice_from(rule, equals + 1));
     const struct slice rest = slice_from(name, from.n);
-    struct buf b = {0};
+    AUTO_BUF b = {};
     if (!slice_istarts(name, from) || (rest.n ? rest.p[0] != '/' : to.n == 0))
         return NULL;
     buf_append_slice(&b, to);
     buf_append_slice(&b, slice_from(rest, to.n == 0));
-    const char *result = slice_ieq(buf_slice(&b), SLICE_LITERAL("INBOX")) ? "INBOX" : arena_str(a, buf_slice(&b));
-    buf_close(&b);
-    return result;
+    return slice_ieq(buf_slice(&b), SLICE_LITERAL("INBOX")) ? "INBOX" : arena_str(a, buf_slice(&b));
 }
 
 /* Returns whether the name has changed. */
@@ -64,7 +61,7 @@ static bool rules_apply(const json_t *args, struct source *s, struct source_mail
             source_report(&s->config, SOURCE_NOTE, m->name, "left out by --exclude");
         }
     for (size_t i = 0; i < json_array_size(rules) && !name; i++)
-        name = renamed(&s->names, slice_str(json_string_value(json_array_get(rules, i))), slice_str(m->name));
+        name = renamed(&s->names, json_slice_at(rules, i), slice_str(m->name));
     m->name = name ? name : m->name;
     return name != NULL;
 }

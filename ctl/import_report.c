@@ -3,6 +3,7 @@
 
 #include "base/escape.h"
 #include "base/json.h"
+#include "base/json_string.h"
 #include "protocol/mime/text.h"
 
 #include <fcntl.h>
@@ -16,9 +17,7 @@ static json_t *escaped(struct slice text)
 {
     struct buf b = {0};
     escape_text(text, ESCAPE_LINE, &b);
-    json_t *string = json_stringn(buf_len(&b) ? (const char *)buf_slice(&b).p : "", buf_len(&b));
-    buf_close(&b);
-    return string;
+    return json_of_buf(&b);
 }
 
 json_t *report_string(const char *text)
@@ -113,25 +112,20 @@ static void place_write(const json_t *object, struct buf *b)
 
 static json_t *entry_line(const json_t *object)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     buf_append_str(&b, json_get_string(object, "user"));
     place_write(object, &b);
     buf_printf(&b, ": %s", json_get_string(object, "reason"));
-    json_t *line = escaped(buf_slice(&b));
-    buf_close(&b);
-    return line;
+    return escaped(buf_slice(&b));
 }
 
 json_t *report_entry_summary(const struct report_entry *e)
 {
-    struct buf b = {0};
-    json_t *object = entry_json(e);
+    AUTO_BUF b = {};
+    json_auto_t *object = entry_json(e);
     place_write(object, &b);
-    json_t *summary = json_pack("{s:s, s:o, s:o}", "kind", json_get_text(object, "kind"), "where",
-                                escaped(slice_from(buf_slice(&b), strlen(": "))), "reason", report_string(e->reason));
-    buf_close(&b);
-    json_decref(object);
-    return summary;
+    return json_pack("{s:s, s:o, s:o}", "kind", json_get_text(object, "kind"), "where",
+                     escaped(slice_from(buf_slice(&b), strlen(": "))), "reason", report_string(e->reason));
 }
 
 /* ---- the overflow file ---- */
@@ -193,7 +187,7 @@ void import_report_add(struct import_report *r, struct report_list *list, const 
 
 void import_report_close(struct import_report *r, json_t *notes)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     if (r->file)
         fclose(r->file);
     r->file = NULL;
@@ -203,5 +197,4 @@ void import_report_close(struct import_report *r, json_t *notes)
     buf_printf(&b, "%llu more entries were written to %s%s%s", (unsigned long long)r->overflowed, r->path,
                r->path[0] && r->file_failed ? " and " : "", r->file_failed ? "standard error" : "");
     json_array_append_new(notes, escaped(buf_slice(&b)));
-    buf_close(&b);
 }

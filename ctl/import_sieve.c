@@ -1,12 +1,11 @@
 #include "ctl/import_sieve.h"
 
+#include "base/format.h"
 #include "base/json.h"
 #include "base/utf8.h"
 #include "ctl/script_transfer.h"
 #include "ctl/source/dovecot_sieve.h"
 #include "protocol/sieve/sieve.h"
-
-#include <stdarg.h>
 
 struct transfer {
     struct hand_in *h;
@@ -19,11 +18,8 @@ __attribute__((format(printf, 4, 5))) static void report(struct hand_in *h, enum
                                                          const char *format, ...)
 {
     char reason[1024];
-    va_list ap;
 
-    va_start(ap, format);
-    vsnprintf(reason, sizeof reason, format, ap);
-    va_end(ap);
+    FORMAT_ARGUMENTS(reason, format);
     h->refused += kind != REPORT_NOTE;
     h->is_partial |= kind != REPORT_NOTE;
     import_report_add(
@@ -34,21 +30,20 @@ __attribute__((format(printf, 4, 5))) static void report(struct hand_in *h, enum
 /* name NULL: the active script. Returns 0, ERR_NOTFOUND or another error. */
 static int stored_fetch(struct transfer *t, const char *name, struct buf *text, struct err_detail *e)
 {
-    json_t *args = json_pack("{s:s, s:s*}", "owner", t->h->who->account, "name", name);
+    json_auto_t *args = json_pack("{s:s, s:s*}", "owner", t->h->who->account, "name", name);
     struct admin_answer a = {0};
     int rc = script_fetch(&t->c, args, text, &a, e);
 
     if (rc == 0 && a.kind == ADMIN_ERROR)
         rc = err_set(e, a.code, "%s%s%s", a.text, a.hint ? "; " : "", a.hint ? a.hint : "");
     admin_answer_close(&a);
-    json_decref(args);
     return rc;
 }
 
 static int script_add(struct transfer *t, const struct dovecot_script *script, struct err_detail *e)
 {
-    json_t *args = json_pack("{s:s, s:s, s:o, s:b, s:b}", "owner", t->h->who->account, "name", script->name, "file",
-                             report_string(script->path), "activate", script->active, "if_absent", true);
+    json_auto_t *args = json_pack("{s:s, s:s, s:o, s:b, s:b}", "owner", t->h->who->account, "name", script->name,
+                                  "file", report_string(script->path), "activate", script->active, "if_absent", true);
     struct admin_answer a = {0};
     int rc = script_send(&t->c, args, script->text, &a, e);
 
@@ -58,7 +53,6 @@ static int script_add(struct transfer *t, const struct dovecot_script *script, s
     for (size_t i = 1; i < json_array_size(notes); i++) /* the first only confirms the change */
         report(t->h, REPORT_NOTE, script->path, "%s", json_string_value(json_array_get(notes, i)));
     admin_answer_close(&a);
-    json_decref(args);
     return rc;
 }
 
@@ -79,12 +73,11 @@ static int script_check(const struct dovecot_script *script, struct err_detail *
 /* For an active script that is new on this cluster, before it is added. */
 static bool can_activate(struct transfer *t, const struct dovecot_script *script)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     bool taken = stored_fetch(t, NULL, &text, NULL) == 0;
 
     if (taken)
         report(t->h, REPORT_NOTE, script->path, "not activated, because the user has an active script on this cluster");
-    buf_close(&text);
     return !taken;
 }
 

@@ -19,7 +19,7 @@ void left_behind_add(struct left_behind *l, const struct report_entry *e)
     struct buf place = {0};
     char key[24];
     const char *folder = e->kind == REPORT_ITEM ? "/" : e->mailbox ? e->mailbox : "";
-    json_t *summary = report_entry_summary(e);
+    json_auto_t *summary = report_entry_summary(e);
     buf_printf(&place, "%d\n%s\n%s\n%lld\n%llu", (int)e->kind, e->user, json_get_text(summary, "where"),
                (long long)e->time_ms, (unsigned long long)e->version);
     const uint64_t id = checksum64(buf_slice(&place));
@@ -35,7 +35,6 @@ void left_behind_add(struct left_behind *l, const struct report_entry *e)
         entry_add(l->items, key, id, summary);
     const bool has_room = json_object_size(l->folders) + 2 < LEFT_BEHIND_ENTRIES_MAX || e->kind == REPORT_ITEM;
     entry_add(l->folders, has_room || json_object_get(l->folders, folder) ? folder : "", id, summary);
-    json_decref(summary);
 }
 
 static json_t *id_json(uint64_t id)
@@ -53,11 +52,9 @@ static bool is_among(const json_t *id, const json_t *accepted)
 
 json_t *left_behind_close(struct left_behind *l, const json_t *accepted)
 {
-    json_t *id = id_json(l->id), *entries = json_array(), *entry;
+    json_t *id = id_json(l->id), *entries = json_array();
     json_t *chosen = l->n <= LEFT_BEHIND_ENTRIES_MAX ? l->items : l->folders;
-    const char *key;
-    json_object_foreach(chosen, key, entry)
-    {
+    JSON_EACH_MEMBER(key, entry, chosen) {
         json_object_set_new(entry, "id", id_json(json_get_u64(entry, "id")));
         if (!is_among(id, accepted) && !is_among(json_object_get(entry, "id"), accepted))
             *(strcmp(json_get_text(entry, "kind"), "item") == 0 ? &l->has_open_groupware : &l->has_open_mail) = true;

@@ -211,11 +211,7 @@ static void verb_look(struct options *o, const struct words *w)
 
 static unsigned words_count(const char *name)
 {
-    unsigned n = 1;
-
-    for (; *name; name++)
-        n += *name == ' ';
-    return n;
+    return 1 + (unsigned)slice_count(slice_str(name), ' ');
 }
 
 /* Some commands have options of the same names. After such a command, the option is the command's. */

@@ -21,7 +21,7 @@ static void names_write(const json_t *effect, struct buf *out)
     buf_append_slice(out, json_get_slice(effect, "unit"));
     for (size_t i = 0; i < json_array_size(names); i++) {
         buf_append_str(out, i ? ", " : " (");
-        show_text(NULL, slice_str(json_string_value(json_array_get(names, i))), out);
+        show_text(NULL, json_slice_at(names, i), out);
     }
     if (more > 0)
         buf_printf(out, " and %lld more", more);
@@ -59,11 +59,10 @@ bool preview_write(const json_t *preview, struct buf *out)
 
 static bool preview_print_to(FILE *to, const json_t *preview)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     bool warns = preview_write(preview, &out);
 
     ctl_print_escaped(to, buf_slice(&out));
-    buf_close(&out);
     return warns;
 }
 
@@ -141,14 +140,12 @@ static bool warning_print(const struct options *o)
 
 int preview_question(const struct options *o, const char *question, struct err_detail *e)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     if (admin_loss_is_final(o->verb, o->args))
         admin_loss_write(o->verb, "", " ", &text);
     buf_printf(&text, "%s%c", question, '\0');
-    int rc = o->yes ? 0 : confirm((const char *)buf_slice(&text).p, e);
-    buf_close(&text);
-    return rc;
+    return o->yes ? 0 : confirm((const char *)buf_slice(&text).p, e);
 }
 
 int preview_confirm(const struct options *o, const char *question, struct err_detail *e)
@@ -164,14 +161,13 @@ int preview_confirm(const struct options *o, const char *question, struct err_de
 
 void preview_print_whole(const json_t *preview)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
 
     if (!preview_write(preview, &out) && !json_is_false(json_object_get(preview, "ok_to_stop")) &&
         !admin_is_incomplete(preview))
         buf_append_str(&out, "This would destroy no mail and lock out no user.\n");
     show_notes(preview, &out);
     ctl_print_escaped(stdout, buf_slice(&out));
-    buf_close(&out);
 }
 
 int preview_effects_add(const struct options *o, json_t *data, struct err_detail *e)

@@ -42,8 +42,7 @@ void remote_close(struct connection *c)
     buf_wipe(&c->remote->text);
     json_decref(c->remote->request);
     json_decref(c->remote->result);
-    mem_free(c->remote);
-    c->remote = NULL;
+    mem_free(PTR_TAKE(c->remote));
 }
 
 static bool has_type(const struct response *r, const char *type)
@@ -51,17 +50,12 @@ static bool has_type(const struct response *r, const char *type)
     return slice_istarts(slice_str(r->exchange.content_type), slice_str(type));
 }
 
-static json_t *json_parse(struct slice text)
-{
-    return text.n ? json_loadb((const char *)text.p, text.n, 0, NULL) : NULL;
-}
-
 /* ---- server-sent events (HTML Living Standard, 9.2) ---- */
 
 static void event_dispatch(struct response *r)
 {
     struct connection *c = r->connection;
-    json_t *data = json_parse(buf_slice(&r->data));
+    json_t *data = json_parse(buf_slice(&r->data), 0);
     if (data && strcmp(r->event, "progress") == 0 && c->progress) {
         c->told = true;
         c->progress(data);
@@ -172,9 +166,9 @@ static int answer_take(struct response *r, struct admin_answer *answer_r, struct
     struct slice body = buf_slice(&r->exchange.body);
     bool success = r->exchange.status / 100 == 2 || r->exchange.status == ADMIN_INCOMPLETE_HTTP_STATUS;
     if (has_type(r, "application/problem+json"))
-        r->problem = json_parse(body);
+        r->problem = json_parse(body, 0);
     else if (success && has_type(r, "application/json"))
-        r->result = json_parse(body);
+        r->result = json_parse(body, 0);
     else if (success && has_type(r, "application/x-ndjson"))
         r->result = json_pack("{s:s%}", "text", body.n ? (const char *)body.p : "", body.n);
     if (json_is_object(r->problem)) {
@@ -193,7 +187,7 @@ int remote_request(struct connection *c, const char *method, struct slice target
 {
     const struct options *o = c->remote->options;
     struct server_url server;
-    struct buf url = {0};
+    AUTO_BUF url = {};
     *answer_r = (struct admin_answer){0};
     if (server_url_parse(o->server, &server, e))
         return ERR_INVALID;
@@ -221,7 +215,6 @@ int remote_request(struct connection *c, const char *method, struct slice target
     json_decref(r.problem);
     buf_wipe(&r.data);
     buf_wipe(&r.exchange.body);
-    buf_close(&url);
     return rc;
 }
 
@@ -229,14 +222,12 @@ static int preview_request(struct connection *c, const struct admin_verb *verb, 
                            struct admin_answer *answer_r, struct err_detail *e)
 {
     const struct admin_route route = {.method = "POST", .path = "/previews/"};
-    struct buf target = {0};
-    json_t *body = NULL;
+    AUTO_BUF target = {};
+    json_auto_t *body = NULL;
     int rc = admin_route_request(verb, &route, args, &target, &body, e);
     percent_encode(slice_str(verb->name), PERCENT_UNRESERVED, &target);
     if (rc == 0)
         rc = remote_request(c, route.method, buf_slice(&target), body, answer_r, e);
-    json_decref(body);
-    buf_close(&target);
     return rc;
 }
 
@@ -245,7 +236,7 @@ int remote_ask(struct connection *c, const char *verb, json_t *args, struct admi
 {
     remote_step *step = remote_steps_find(verb);
     const struct admin_route *route = admin_route_find(verb);
-    struct buf target = {0};
+    AUTO_BUF target = {};
     json_t *body = NULL;
     *answer_r = (struct admin_answer){0};
     if (admin_preview_find(verb))
@@ -259,6 +250,5 @@ int remote_ask(struct connection *c, const char *verb, json_t *args, struct admi
     if (json_is_null(json_object_get(answer_r->data, "after")))
         json_object_del(answer_r->data, "after");
     json_decref(body);
-    buf_close(&target);
     return rc;
 }

@@ -6,7 +6,6 @@
 #include "protocol/admin/routes.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { TOKEN_FILE_MAX = 4096 };

@@ -75,12 +75,10 @@ static json_t *lines_of(const json_t *result)
     const json_t *errors = json_object_get(result, "errors");
     const json_t *lines = json_array_size(errors) ? errors : json_object_get(result, "changes");
     for (size_t i = 0; i < json_array_size(lines); i++) {
-        buf_append_slice(&text, slice_str(json_string_value(json_array_get(lines, i))));
+        buf_append_slice(&text, json_slice_at(lines, i));
         buf_append_byte(&text, '\n');
     }
-    json_t *data = json_pack("{s:o}", "text", json_of_slice(buf_slice(&text)));
-    buf_close(&text);
-    return data;
+    return json_pack("{s:o}", "text", json_of_buf(&text));
 }
 
 static int apply_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
@@ -117,14 +115,12 @@ static int script_request(struct connection *c, json_t *owner, json_t *name, con
                           struct admin_answer *answer_r, struct err_detail *e)
 {
     static const struct admin_route route = {"GET", SCRIPT_PATH, NULL};
-    struct buf target = {0};
+    AUTO_BUF target = {};
     json_t *none;
-    json_t *path = json_pack("{s:O*, s:O*}", "owner", owner, "name", name);
+    json_auto_t *path = json_pack("{s:O*, s:O*}", "owner", owner, "name", name);
     int rc = admin_route_request(admin_verb_find("sieve get"), &route, path, &target, &none, e);
     if (rc == 0)
         rc = remote_request(c, body ? "PUT" : "GET", buf_slice(&target), body, answer_r, e);
-    json_decref(path);
-    buf_close(&target);
     return rc;
 }
 
@@ -138,13 +134,11 @@ static int put_step(struct connection *c, const char *verb, json_t *args, struct
         *answer_r = remote_answer(NULL);
         return 0;
     }
-    json_t *body = json_copy(args);
+    json_auto_t *body = json_copy(args);
     for (size_t i = 0; i < sizeof omitted / sizeof omitted[0]; i++)
         json_object_del(body, omitted[i]);
     json_object_set_new(body, "base64", admin_base64(buf_slice(&c->remote->text)));
-    int rc = script_request(c, json_object_get(args, "owner"), json_object_get(args, "name"), body, answer_r, e);
-    json_decref(body);
-    return rc;
+    return script_request(c, json_object_get(args, "owner"), json_object_get(args, "name"), body, answer_r, e);
 }
 
 static json_t *active_name(const json_t *list)

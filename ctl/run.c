@@ -157,8 +157,7 @@ static enum ctl_exit usage(const struct options *o, const char *error)
         help_usage(o->verb, &hint);
     }
     buf_printf(&hint, "See mailctl %s%s--help", o->verb ? o->name : "", o->verb ? " " : "");
-    buf_append_byte(&hint, '\0');
-    enum ctl_exit code = fail(o, ERR_INVALID, error, (const char *)buf_slice(&hint).p);
+    enum ctl_exit code = fail(o, ERR_INVALID, error, buf_terminate(&hint));
     buf_close(&hint);
     return code;
 }
@@ -174,8 +173,7 @@ static enum ctl_exit nothing_found(const struct options *o)
         buf_append_str(&hint, o->hint);
     else
         search_suggest(o->name, &hint);
-    buf_append_byte(&hint, '\0');
-    enum ctl_exit code = fail(o, ERR_INVALID, error, (const char *)buf_slice(&hint).p);
+    enum ctl_exit code = fail(o, ERR_INVALID, error, buf_terminate(&hint));
     buf_close(&hint);
     return code;
 }
@@ -253,8 +251,7 @@ static int confirmed(struct options *o, struct err_detail *detail)
     if (!o->verb->confirm || command_is_harmless(o))
         return preview_confirm(o, NULL, detail);
     fill_in(o->verb->confirm, first_arg(o), &question);
-    buf_append_byte(&question, '\0');
-    int rv = preview_confirm(o, (const char *)buf_slice(&question).p, detail);
+    int rv = preview_confirm(o, buf_terminate(&question), detail);
     buf_close(&question);
     return rv;
 }
@@ -320,7 +317,7 @@ enum ctl_exit ctl_incomplete_print(const struct options *o, const json_t *data)
 
     for (size_t i = 0; !o->json && i < json_array_size(missing); i++) {
         buf_append_str(&out, "mailctl: ");
-        show_message(o->verb, slice_str(json_string_value(json_array_get(missing, i))), &out);
+        show_message(o->verb, json_slice_at(missing, i), &out);
         buf_append_byte(&out, '\n');
     }
     ctl_print_escaped(stderr, buf_slice(&out));

@@ -222,12 +222,11 @@ bool search_is_topic(const char *query)
 
 void search_topics(struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     for (size_t i = 0; i < TOPICS; i++)
         buf_printf(&line, "%s %.*s", i == 0 ? "Topics:" : ",", (int)strcspn(topics[i], ","), topics[i]);
     help_wrap(buf_slice(&line), out);
-    buf_close(&line);
 }
 
 static bool suggest_among(const char *words, uint8_t separator, const char *query, struct buf *out)

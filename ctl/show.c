@@ -9,8 +9,6 @@
 #include "ctl/time_zone.h"
 #include "protocol/admin/readable.h"
 
-#include <stdlib.h>
-
 static const char units[] = "KMGT";
 
 void show_bytes(uint64_t n, struct buf *out)
@@ -133,11 +131,10 @@ void show_text(const struct admin_verb *verb, struct slice text, struct buf *out
 
 void show_message(const struct admin_verb *verb, struct slice text, struct buf *out)
 {
-    struct buf zoned = {0};
+    AUTO_BUF zoned = {};
 
     time_zone_write_text(text, &zoned);
     show_text(verb, buf_slice(&zoned), out);
-    buf_close(&zoned);
 }
 
 static void row_add(struct table *t, const struct admin_verb *verb, const struct admin_column *columns,
@@ -283,11 +280,8 @@ static void duties_foot(const json_t *data, struct buf *out)
 {
     static const char *const duties[][2] = {
         {"clients", "serves no clients"}, {"deliveries", "sends no mail"}, {"lead", "hands leadership on"}};
-    size_t i;
-    json_t *member;
 
-    json_array_foreach(json_object_get(data, "members"), i, member)
-    {
+    JSON_EACH(member, json_object_get(data, "members")) {
         unsigned shown = 0;
         for (size_t k = 0; k < sizeof duties / sizeof duties[0]; k++) {
             if (!json_is_false(json_object_get(json_object_get(member, "duties"), duties[k][0])))
@@ -398,11 +392,10 @@ static void head_write(const struct admin_verb *verb, const json_t *data, struct
 static void rows_write(const struct admin_verb *verb, const json_t *rows, struct buf *out)
 {
     struct table t;
-    size_t i;
-    json_t *row;
 
     table_begin(&t, verb->columns);
-    json_array_foreach(rows, i, row) row_add(&t, verb, verb->columns, row);
+    JSON_EACH(row, rows)
+        row_add(&t, verb, verb->columns, row);
     table_write(&t, out);
     table_close(&t);
 }
@@ -447,11 +440,7 @@ static void growth_foot(const json_t *data, struct buf *out)
 
 void show_notes(const json_t *data, struct buf *out)
 {
-    size_t i;
-    json_t *note;
-
-    json_array_foreach(json_object_get(data, "notes"), i, note)
-    {
+    JSON_EACH(note, json_object_get(data, "notes")) {
         escape_text(slice_str(json_string_value(note) ? json_string_value(note) : "?"), ESCAPE_LINE, out);
         buf_append_byte(out, '\n');
     }

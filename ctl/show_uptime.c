@@ -54,18 +54,16 @@ static const struct admin_verb tables[] = {
 
 static void duration_reword(json_t *row, const char *key, const char *suffix)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     show_duration(llabs(json_get_int(row, key)), &text);
     buf_append_str(&text, suffix);
     json_object_set_new(row, key, json_stringn((const char *)buf_slice(&text).p, buf_len(&text)));
-    buf_close(&text);
 }
 
 static void table_show(const struct admin_verb *table, json_t *data, struct buf *out)
 {
     const json_t *rows = json_object_get(data, table->rows);
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        json_t *row = json_array_get(rows, i);
+    JSON_EACH(row, rows) {
         if (json_get_int(row, "budget_left_ms") < 0)
             duration_reword(row, "budget_left_ms", " over");
         if (json_get_bool(row, "ongoing"))
@@ -79,7 +77,7 @@ static void table_show(const struct admin_verb *table, json_t *data, struct buf 
 
 void show_uptime(const json_t *data, struct buf *out)
 {
-    json_t *copy = json_deep_copy(data);
+    json_auto_t *copy = json_deep_copy(data);
     json_t *outbound = json_object_get(copy, "outbound");
     if (outbound) {
         json_array_append(json_object_get(copy, "protocols"), outbound);
@@ -90,5 +88,4 @@ void show_uptime(const json_t *data, struct buf *out)
         table_show(&tables[i], copy, out);
     if (buf_len(out) && json_array_size(json_object_get(data, "notes")))
         buf_append_byte(out, '\n');
-    json_decref(copy);
 }

@@ -92,26 +92,23 @@ static enum ctl_exit script_upload(const struct options *o, struct slice text)
 
 int sieve_preview_check(struct options *o, struct err_detail *e)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct sieve_script *script = NULL;
     int rc = o->preview ? script_file_load(ctl_arg(o, "file"), &text, &script, e) : 0;
 
     sieve_script_unref(&script);
-    buf_close(&text);
     return rc;
 }
 
 enum ctl_exit ctl_sieve_put(const struct options *o)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct sieve_script *script;
     struct err_detail e;
     int rc = script_file_load(ctl_arg(o, "file"), &text, &script, &e);
 
     sieve_script_unref(&script);
-    enum ctl_exit code = rc == 0 ? script_upload(o, buf_slice(&text)) : ctl_file_fail(o, rc, e.text);
-    buf_close(&text);
-    return code;
+    return rc == 0 ? script_upload(o, buf_slice(&text)) : ctl_file_fail(o, rc, e.text);
 }
 
 static void script_json_print(const struct options *o, json_t *data, struct slice text)
@@ -139,7 +136,7 @@ enum ctl_exit ctl_sieve_get(const struct options *o)
     struct connection c;
     struct admin_answer answer = {0};
     struct err_detail e;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     int rc = connection_open(&c, o, o->timeout_s, &e);
 
     if (rc == 0)
@@ -149,14 +146,13 @@ enum ctl_exit ctl_sieve_get(const struct options *o)
         code = script_print(o, answer.data, buf_slice(&text));
     admin_answer_close(&answer);
     connection_close(&c);
-    buf_close(&text);
     return code;
 }
 
 int vacation_file_take(struct options *o, struct err_detail *e)
 {
     const char *path = ctl_arg(o, "file");
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct err_detail why;
 
     if (!path)
@@ -175,6 +171,5 @@ int vacation_file_take(struct options *o, struct err_detail *e)
     } else {
         err_set(e, rc, "%s: %s", path, why.text);
     }
-    buf_close(&text);
     return rc;
 }

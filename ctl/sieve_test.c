@@ -90,7 +90,7 @@ static int mailbox_exists(void *arg_, struct slice name, struct slice use)
         return 0; /* a mailbox has the special use that it is named after */
     name = use.n > 0 ? slice_from(use, 1) : name;
     for (size_t i = 0; i < json_array_size(names); i++)
-        if ((use.n > 0 ? slice_ieq : slice_eq)(name, slice_str(json_string_value(json_array_get(names, i)))))
+        if ((use.n > 0 ? slice_ieq : slice_eq)(name, json_slice_at(names, i)))
             return 1;
     return slice_ieq(name, SLICE_LITERAL("INBOX"));
 }
@@ -174,19 +174,18 @@ static const char *not_sent(const struct trial *t, const struct sieve_action *ac
 
 static void json_print(const struct trial *t, const struct sieve_result *result)
 {
-    json_t *data = sieve_result_json(result);
+    json_auto_t *data = sieve_result_json(result);
     for (size_t i = 0; i < result->count; i++)
         json_object_update_new(json_array_get(json_object_get(data, "actions"), i),
                                json_pack("{s:s?}", "not_sent", not_sent(t, &result->actions[i])));
     json_object_update_new(
         data, json_pack("{s:o?, s:o?}", "from", json_of_slice(t->env.from), "to", json_of_slice(t->env.to)));
     ctl_data_print(t->o, data);
-    json_decref(data);
 }
 
 static void text_print(const struct trial *t, const struct sieve_result *result)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     for (const struct sieve_action *a = result->actions; a < result->actions + result->count; a++) {
         const char *reason = not_sent(t, a);
         sieve_action_describe(a, &out);
@@ -209,7 +208,6 @@ static void text_print(const struct trial *t, const struct sieve_result *result)
             buf_printf(&out, "%s\n", t->include_error.text);
         ctl_print_escaped(stderr, buf_slice(&out));
     }
-    buf_close(&out);
 }
 
 static enum ctl_exit trial_run(struct trial *t, struct sieve_script *script)

@@ -114,7 +114,7 @@ void suggest_command(struct options *o, const char *const *words, size_t n, cons
 
 void suggest_option(struct options *o, const char *option)
 {
-    struct buf options = {};
+    AUTO_BUF options = {};
     unsigned best = 0;
     complete_options(o->verb, "", &options);
     for (struct slice rest = buf_slice(&options); rest.n > 0;) {
@@ -124,5 +124,4 @@ void suggest_option(struct options *o, const char *option)
             (void)snprintf(o->hint, sizeof o->hint, "Did you mean: %.*s", (int)one.n, (const char *)one.p);
         best = points > best ? points : best;
     }
-    buf_close(&options);
 }

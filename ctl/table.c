@@ -89,7 +89,7 @@ static void further_lines_write(const char *cell, size_t indent, struct buf *out
 void table_write(const struct table *t, struct buf *out)
 {
     const char *cell = (const char *)buf_slice(&t->cells).p;
-    struct buf below = {0};
+    AUTO_BUF below = {};
 
     for (size_t i = 0, indent = 0; i < t->n; i++, cell += strlen(cell) + 1) {
         size_t column = i % t->columns;
@@ -108,7 +108,6 @@ void table_write(const struct table *t, struct buf *out)
         buf_clear(&below);
         indent = 0;
     }
-    buf_close(&below);
 }
 
 void table_write_list(const struct table *t, struct buf *out)

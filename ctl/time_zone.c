@@ -137,7 +137,7 @@ static void date_take(struct options *o, const struct admin_arg *a)
 {
     const char *text = json_get_string(o->args, a->name);
     struct date d;
-    struct buf out = {0};
+    AUTO_BUF out = {};
 
     if (!text || !date_read(text, &d) || d.has_offset)
         return;
@@ -148,7 +148,6 @@ static void date_take(struct options *o, const struct admin_arg *a)
     buf_append_str(&out, text);
     date_offset_write(local_s - utc_s, &out);
     json_object_set_new(o->args, a->name, json_stringn((const char *)buf_slice(&out).p, buf_len(&out)));
-    buf_close(&out);
 }
 
 /* The node needs a name for "local": that in TZ, or else that of the file to which /etc/localtime points. */

@@ -74,7 +74,7 @@ static int ask(struct user_export *x, const char *step, json_t *args, struct adm
 
 static void progress_show(struct user_export *x)
 {
-    struct buf size = {0};
+    AUTO_BUF size = {};
     if (x->options->json || clock_steady_ms() < x->progress_ms || !isatty(STDERR_FILENO))
         return;
     x->progress_ms = clock_steady_ms() + PROGRESS_MS;
@@ -85,7 +85,6 @@ static void progress_show(struct user_export *x)
     (void)fprintf(stderr, "\r\033[Kexporting: %llu of %llu messages, %.*s", (unsigned long long)x->done,
                   (unsigned long long)json_get_u64(x->account.data, "messages"), (int)buf_len(&size),
                   (const char *)buf_slice(&size).p);
-    buf_close(&size);
 }
 
 /* ---- messages ---- */
@@ -447,8 +446,8 @@ static int archive_fill(struct user_export *x, json_t **data_r)
     const struct archive_format *format =
         strcmp(json_get_text(args, "format"), "mbox") == 0 ? &archive_mbox : &archive_maildir;
     /* Not the address, which can change. */
-    json_t *owner = json_pack("{s:I, s:I}", "account", (json_int_t)json_get_u64(x->account.data, "account"),
-                              "created_ms", (json_int_t)json_get_u64(x->account.data, "created_ms"));
+    json_auto_t *owner = json_pack("{s:I, s:I}", "account", (json_int_t)json_get_u64(x->account.data, "account"),
+                                   "created_ms", (json_int_t)json_get_u64(x->account.data, "created_ms"));
     int rc = archive_open(&x->archive, json_get_text(args, "dir"), format, owner);
     if (rc)
         *x->error = x->archive.error;
@@ -456,7 +455,6 @@ static int archive_fill(struct user_export *x, json_t **data_r)
         rc = account_export(x);
     *data_r = rc ? NULL : result_make(x);
     archive_close(&x->archive);
-    json_decref(owner);
     return rc;
 }
 

@@ -12,11 +12,7 @@ enum { WAIT_STEP_MS = 500 };
 /* By name, or the node that answers for NULL. */
 static const json_t *member_find(const json_t *status, const char *name)
 {
-    size_t i;
-    json_t *m;
-
-    json_array_foreach(json_object_get(status, "members"), i, m)
-    {
+    JSON_EACH(m, json_object_get(status, "members")) {
         if (name ? strcmp(json_get_text(m, "name"), name) == 0 : json_get_bool(m, "self"))
             return m;
     }

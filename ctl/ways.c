@@ -31,7 +31,7 @@ static const char *role_of(const json_t *balancer)
 static void row_add(struct table *t, const json_t *balancer, const json_t *way)
 {
     const json_t *ways = json_object_get(balancer, "ways");
-    struct buf ports = {0};
+    AUTO_BUF ports = {};
     char age[32] = "";
     for (size_t i = 0; i < json_array_size(ways); i++)
         if (is_alike(json_array_get(ways, i), way, true))
@@ -46,7 +46,6 @@ static void row_add(struct table *t, const json_t *balancer, const json_t *way)
     table_cell(t, json_get_text(way, "state"));
     table_cell(t, json_get_text(way, "witness"));
     table_cell(t, age);
-    buf_close(&ports);
 }
 
 static void cause_add(struct buf *out, const json_t *balancer, const json_t *finding)

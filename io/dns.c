@@ -5,9 +5,9 @@
 #include "base/mem.h"
 #include "base/slice.h"
 #include "base/task.h"
+#include "io/loop.h"
 
 #include <arpa/nameser.h>
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -62,11 +62,9 @@ static struct entry *entry_get(struct dns *d, const char *name, enum dns_kind ki
 {
     char lower[DNS_NAME_MAX + 1];
     snprintf(lower, sizeof lower, "%s", name);
-    for (char *p = lower; *p; p++)
-        *p = (char)tolower((unsigned char)*p);
+    slice_lower(lower, slice_str(lower));
     int64_t now = clock_steady_ms();
-    LIST_EACH(it, tmp, bucket_of(d, lower, kind)) {
-        struct entry *e = container_of(it, struct entry, bucket);
+    LIST_EACH_OF(struct entry, e, bucket_of(d, lower, kind), bucket) {
         if (e->kind != kind || strcmp(e->name, lower) != 0)
             continue;
         if (e->asking || !list_empty(&e->waiting) || e->until_ms > now)
@@ -248,19 +246,12 @@ void dns_cancel(struct dns_lookup *l)
 
 void dns_flush(struct dns *d)
 {
-    LIST_EACH(it, tmp, &d->age) {
-        struct entry *e = container_of(it, struct entry, age);
+    LIST_EACH_OF(struct entry, e, &d->age, age)
         if (list_empty(&e->waiting))
             entry_free(e);
-    }
 }
 
 /* ---- life ---- */
-
-static void idle_closed(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
 
 int dns_new(uv_loop_t *loop, const struct dns_config *c, struct dns **d_r, struct err_detail *e)
 {
@@ -285,19 +276,17 @@ int dns_new(uv_loop_t *loop, const struct dns_config *c, struct dns **d_r, struc
 
 void dns_free(struct dns **dp)
 {
-    struct dns *d = *dp;
-    *dp = NULL;
+    struct dns *d = PTR_TAKE(*dp);
     if (!d)
         return;
     d->closing = true;
     dns_channel_free(&d->channel); /* answers what is open, closes the sockets */
     dns_watch_free(&d->watch);
     for (unsigned i = 0; i < BUCKETS; i++)
-        LIST_EACH(it, tmp, &d->buckets[i]) {
-            struct entry *e = container_of(it, struct entry, bucket);
+        LIST_EACH_OF(struct entry, e, &d->buckets[i], bucket) {
             LIST_EACH(jt, jtmp, &e->waiting)
                 dns_cancel(container_of(jt, struct dns_lookup, link));
             entry_free(e);
         }
-    uv_close((uv_handle_t *)&d->idle, idle_closed);
+    uv_close((uv_handle_t *)&d->idle, loop_free_data);
 }

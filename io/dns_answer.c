@@ -7,7 +7,6 @@
 #include <ctype.h>
 #include <netdb.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 int dns_answer_status(int status, const unsigned char *in, int n)

@@ -10,7 +10,9 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/split.h"
 #include "base/task.h"
+#include "io/loop.h"
 
 #include <arpa/nameser.h>
 #include <ctype.h>
@@ -221,11 +223,9 @@ static void polled(uv_poll_t *h, int status, int events)
 
 static struct poller *poller_find(struct dns_channel *c, ares_socket_t fd)
 {
-    LIST_EACH(it, tmp, &c->pollers) {
-        struct poller *p = container_of(it, struct poller, link);
+    LIST_EACH_OF(struct poller, p, &c->pollers, link)
         if (p->fd == fd)
             return p;
-    }
     return NULL;
 }
 
@@ -288,9 +288,7 @@ static int servers_set(struct dns_channel *c, const char *servers, struct err_de
     bool good = true;
     struct slice rest = slice_str(servers);
     while (rest.n && good) {
-        size_t comma = slice_find(rest, ',');
-        struct slice one = slice_trim(slice_first(rest, comma));
-        rest = slice_from(rest, comma + 1);
+        struct slice one = slice_trim(split_next(&rest, ','));
         good = is_server(one);
         buf_append_slice(&list, one);
         buf_append_str(&list, rest.n ? "," : "");
@@ -343,8 +341,7 @@ int dns_channel_new(uv_loop_t *loop, const struct dns_config *config, struct dns
         mem_free(c);
         return r;
     }
-    uv_timer_init(loop, &c->timer);
-    c->timer.data = c;
+    loop_timer_init(loop, &c->timer, c);
     c->handles = 1;
     *c_r = c;
     return 0;
@@ -352,8 +349,7 @@ int dns_channel_new(uv_loop_t *loop, const struct dns_config *config, struct dns
 
 void dns_channel_free(struct dns_channel **cp)
 {
-    struct dns_channel *c = *cp;
-    *cp = NULL;
+    struct dns_channel *c = PTR_TAKE(*cp);
     for (struct query *q; (q = query_first(c));)
         query_end(q, ARES_EDESTRUCTION);
     ares_destroy(c->ares);

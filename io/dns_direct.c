@@ -3,6 +3,7 @@
 #include "io/dns_internal.h"
 
 #include "base/mem.h"
+#include "io/loop.h"
 
 #include <arpa/nameser.h>
 #include <string.h>
@@ -98,8 +99,7 @@ struct dns_direct *dns_direct_new(uv_loop_t *loop, ares_channel ares, struct sli
         ares_free_data(servers);
     }
     d->handles = d->socket_n + 1;
-    uv_timer_init(loop, &d->retry);
-    d->retry.data = d;
+    loop_timer_init(loop, &d->retry, d);
     uv_timer_start(&d->retry, query_send, 0, retry_ms);
     return d;
 }
@@ -113,8 +113,7 @@ static void handle_closed(uv_handle_t *h)
 
 void dns_direct_free(struct dns_direct **dp)
 {
-    struct dns_direct *d = *dp;
-    *dp = NULL;
+    struct dns_direct *d = PTR_TAKE(*dp);
     if (!d)
         return;
     for (unsigned i = 0; i < d->socket_n; i++)

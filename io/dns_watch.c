@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "io/dns_watch.h"
+#include "io/loop.h"
 
 #include <arpa/nameser.h>
 #include <stdatomic.h>
@@ -98,14 +99,8 @@ struct dns_watch *dns_watch_new(uv_loop_t *loop, struct dns_channel *channel)
 {
     struct dns_watch *w = mem_alloc(sizeof *w);
     *w = (struct dns_watch){.channel = channel, .found = "."};
-    uv_timer_init(loop, &w->timer);
-    w->timer.data = w;
+    loop_timer_init(loop, &w->timer, w);
     return w;
-}
-
-static void timer_closed(uv_handle_t *timer)
-{
-    mem_free(timer->data);
 }
 
 void dns_watch_free(struct dns_watch **w)
@@ -113,6 +108,6 @@ void dns_watch_free(struct dns_watch **w)
     if (!*w)
         return;
     suspicion_end(*w);
-    uv_close((uv_handle_t *)&(*w)->timer, timer_closed);
+    uv_close((uv_handle_t *)&(*w)->timer, loop_free_data);
     *w = NULL;
 }

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/mem.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -88,4 +89,20 @@ void loop_timer_beat(uv_timer_t *t, uv_timer_cb cb, unsigned every_ms)
 {
     int64_t now = (int64_t)uv_now(t->loop);
     uv_timer_start(t, cb, (uint64_t)(clock_beat_ms(now, every_ms) - now), 0);
+}
+
+void loop_timer_init(uv_loop_t *uv, uv_timer_t *t, void *data)
+{
+    uv_timer_init(uv, t);
+    t->data = data;
+}
+
+void loop_free_data(uv_handle_t *h)
+{
+    mem_free(h->data);
+}
+
+void loop_free_handle(uv_handle_t *h)
+{
+    mem_free(h);
 }

@@ -31,4 +31,10 @@ void loop_close(struct loop *l); /* after loop_run returned / loop_join */
 /* cb once, at the next multiple of every_ms (clock_beat_ms). */
 void loop_timer_beat(uv_timer_t *t, uv_timer_cb cb, unsigned every_ms);
 
+/* uv_timer_init, which cannot fail. Also sets t->data. */
+void loop_timer_init(uv_loop_t *uv, uv_timer_t *t, void *data);
+/* Callbacks for uv_close, which free the handle's data or the handle itself. */
+void loop_free_data(uv_handle_t *h);
+void loop_free_handle(uv_handle_t *h);
+
 #endif

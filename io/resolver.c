@@ -6,6 +6,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/task.h"
+#include "io/loop.h"
 
 #include <netdb.h>
 #include <pthread.h>
@@ -187,21 +188,15 @@ static void *lookup_run(void *arg)
     return NULL;
 }
 
-static void timer_closed(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
-
 static void async_closed(uv_handle_t *h)
 {
     struct resolver_request *r = h->data;
-    uv_close((uv_handle_t *)&r->timer, timer_closed);
+    uv_close((uv_handle_t *)&r->timer, loop_free_data);
 }
 
 void resolver_cancel(struct resolver_request **request)
 {
-    struct resolver_request *r = *request;
-    *request = NULL;
+    struct resolver_request *r = PTR_TAKE(*request);
     if (!r)
         return;
     pthread_mutex_lock(&lock);

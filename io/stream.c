@@ -5,6 +5,7 @@
  *
  * stream_close is legal in every state. Memory is freed when libuv has let go of every handle and request (refs), so
  * that it stays valid until control is back in the loop. */
+#include "io/loop.h"
 #include "io/stream_internal.h"
 #include "base/poison.h"
 
@@ -121,18 +122,13 @@ int stream_socket_dup(const struct stream *s)
     return copy >= 0 ? copy : ERR_IO;
 }
 
-static void unused_tcp_closed(uv_handle_t *h)
-{
-    mem_free(h);
-}
-
 struct stream *stream_adopt(uv_loop_t *loop, int fd, struct slice unread, const struct stream_events *ev, void *arg)
 {
     uv_tcp_t *tcp = mem_alloc(sizeof *tcp);
     uv_tcp_init(loop, tcp);
     if (uv_tcp_open(tcp, fd) != 0) {
         close(fd);
-        uv_close((uv_handle_t *)tcp, unused_tcp_closed);
+        uv_close((uv_handle_t *)tcp, loop_free_handle);
         return NULL;
     }
     struct stream *s = stream_accept(loop, tcp, ev, arg);
@@ -314,8 +310,7 @@ void stream_close(struct stream *s, unsigned linger_ms)
         stream_finish(s);
         return;
     }
-    uv_timer_init(s->loop, &s->linger);
-    s->linger.data = s;
+    loop_timer_init(s->loop, &s->linger, s);
     s->linger_open = true;
     s->refs++;
     uv_timer_start(&s->linger, stream_linger_over, linger_ms, 0);

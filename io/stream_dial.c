@@ -33,10 +33,9 @@ static void dial_free(struct dial *d)
 /* Gives the dial up: its callbacks find no stream. */
 void stream_dial_cancel(struct stream *s)
 {
-    struct dial *d = s->dial;
+    struct dial *d = PTR_TAKE(s->dial);
     if (!d)
         return;
-    s->dial = NULL;
     d->s = NULL;
     resolver_cancel(&d->lookup);
     dial_free(d);
@@ -66,8 +65,7 @@ static void dial_done(struct stream *s)
     struct dial *d = s->dial;
     SSL_CTX *ctx = d->ctx;
     d->ctx = NULL;
-    char *name = d->server_name;
-    d->server_name = NULL;
+    char *name = PTR_TAKE(d->server_name);
     void (*connected)(void *) = d->connected;
     stream_dial_cancel(s);
     stream_open(s);

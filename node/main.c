@@ -1,6 +1,5 @@
 /* maild: one node of a Merlion cluster. */
 #include "base/log_output.h"
-#include "base/mem.h"
 #include "node/groupware/calendar/child.h"
 #include "node/check_config.h"
 #include "node/node.h"

@@ -813,8 +813,7 @@ static int http_start(struct node *n, struct err_detail *e)
 static void timers_start(struct node *n)
 {
     static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
-    uv_timer_init(&n->loop.uv, &n->check);
-    n->check.data = n;
+    loop_timer_init(&n->loop.uv, &n->check, n);
     uv_timer_start(&n->check, checked, 0, 0);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         uv_signal_init(&n->loop.uv, &n->signals[i]);
@@ -917,8 +916,7 @@ bool node_run(struct node *n)
 
 void node_free(struct node **np)
 {
-    struct node *n = *np;
-    *np = NULL;
+    struct node *n = PTR_TAKE(*np);
     loop_close(&n->loop);
     background_free(&n->background);
     repacker_free(&n->repacker);

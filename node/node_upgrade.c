@@ -44,14 +44,12 @@ static void step_run(struct node *n, const struct admin_transport *then, const c
 static bool may_finalize(struct node *n)
 {
     struct replication_now now;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (n->stopping || store_view_open(n->services.store, &v))
         return false;
     replication_now(n->services.replication, &now);
-    const bool may = now.is_leader && store_view_format(v) < STORE_FORMAT_LIVE &&
-                     store_member_get(v, now.id, &(struct store_member){}) == 0;
-    store_view_close(&v);
-    return may;
+    return now.is_leader && store_view_format(v) < STORE_FORMAT_LIVE &&
+           store_member_get(v, now.id, &(struct store_member){}) == 0;
 }
 
 static void finalized(struct admin_client *, json_t *data)
@@ -91,11 +89,9 @@ static void previewed(struct admin_client *client, json_t *data)
 
 static bool all_are_upgraded(const json_t *members)
 {
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
+    JSON_EACH(m, members)
         if (strcmp(json_get_text(m, "state"), "invited") != 0 && json_get_int(m, "knows") < store_format_newest)
             return false;
-    }
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* Conversions between slices and the `bytes` fields of commands. Pure. */
+/* For building commands: new messages, and conversions between slices and `bytes` fields. Pure. */
 #ifndef STORE_BINARY_H
 #define STORE_BINARY_H
 
@@ -22,5 +22,13 @@ static inline struct slice binary_slice(ProtobufCBinaryData d)
 {
     return slice_make(d.data, d.len);
 }
+
+/* A message of store/command.proto with its default values, in an arena: PROTO_NEW(a, UserSet, user_set). */
+#define PROTO_NEW(arena, Type, type)                                                                                   \
+    ({                                                                                                                 \
+        Merlion__##Type *message_ = arena_alloc(arena, sizeof *message_);                                              \
+        merlion__##type##__init(message_);                                                                             \
+        message_;                                                                                                      \
+    })
 
 #endif

@@ -16,8 +16,7 @@ enum folder_event : uint8_t { FOLDER_DELETED, FOLDER_DELETED_SUBSCRIBED, FOLDER_
 /* Is it the folder `top`, or one of its subfolders? Every folder is within nullptr. */
 static inline bool folder_is_within(struct slice name, const char *top)
 {
-    const struct slice t = slice_str(top);
-    return !top || (slice_eq(slice_first(name, t.n), t) && (name.n == t.n || name.p[t.n] == '/'));
+    return !top || slice_is_within(name, slice_str(top));
 }
 
 #endif

@@ -41,8 +41,7 @@ uint64_t store_domain_sent(struct store_view *v, struct slice domain, int64_t ti
 
 static inline uint64_t domain_number_parse(struct slice value)
 {
-    uint64_t n;
-    return slice_u64(value, UINT64_MAX, &n) == 0 ? n : 0;
+    return slice_u64_or(value, UINT64_MAX, 0);
 }
 
 static inline uint64_t domain_sent_hour(int64_t time_ms)

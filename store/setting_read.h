@@ -14,8 +14,7 @@ static inline struct slice store_setting_text(struct store_view *v, const char *
 /* 0 unless the setting is a decimal number of at most `max`. */
 static inline uint64_t store_setting_u64(struct store_view *v, const char *name, uint64_t max)
 {
-    uint64_t n;
-    return slice_u64(store_setting_text(v, name), max, &n) == 0 ? n : 0;
+    return slice_u64_or(store_setting_text(v, name), max, 0);
 }
 
 #endif

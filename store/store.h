@@ -244,6 +244,9 @@ int store_import_swap(struct store *s, struct store_import **i, struct err_detai
 
 int store_view_open(struct store *s, struct store_view **v_r);
 void store_view_close(struct store_view **v);
+/* The type of a local view that is closed when its scope ends: `AUTO_VIEW v = nullptr;`. */
+#define AUTO_VIEW __attribute__((cleanup(store_view_close))) struct store_view *
+
 uint64_t store_view_index(const struct store_view *v); /* applied index it shows */
 uint32_t store_view_format(struct store_view *v);      /* the active format at that index */
 /* For caches: the index of the last command that changed a user's address, name or state, which can be later than the view's. It is

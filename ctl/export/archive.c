@@ -72,7 +72,7 @@ static int directory_make(const struct archive *a, struct slice path)
 /* Records that a path below DIR is the export's own. A checkpoint must follow before it is created. */
 static int path_claim(struct archive *a, const char *directory, const char *name)
 {
-    struct buf path = {0};
+    AUTO_BUF path = {};
     struct stat st;
     int rc = 0;
     buf_printf(&path, "%s%s%s%c", directory, directory[0] && name[0] ? "/" : "", name, '\0');
@@ -81,7 +81,6 @@ static int path_claim(struct archive *a, const char *directory, const char *name
         rc = err_set(&a->error, ERR_EXISTS, "%s/%.200s is not part of the export: move it away", a->shown, key);
     else
         json_object_set_new(a->own_paths, key, json_true());
-    buf_close(&path);
     return rc;
 }
 
@@ -345,7 +344,7 @@ static bool path_is_used(const struct archive *a, const char *path)
 /* A mailbox that was renamed or deleted since an earlier run keeps its path, so another one may find it taken. */
 static int mailbox_create(struct archive *a, const struct archive_mailbox *from, struct archive_mailbox **m_r)
 {
-    struct buf path = {0};
+    AUTO_BUF path = {};
     a->format->path_write(slice_str(from->name), &path);
     if (path_is_used(a, string_of(&path))) {
         buf_truncate(&path, buf_len(&path) - 1);
@@ -353,7 +352,6 @@ static int mailbox_create(struct archive *a, const struct archive_mailbox *from,
     }
     int rc = path_claim(a, a->format->directory, string_of(&path));
     *m_r = rc ? NULL : mailbox_add(a, from->name, string_of(&path));
-    buf_close(&path);
     return rc;
 }
 
@@ -400,7 +398,7 @@ int archive_mailboxes_save(struct archive *a, const json_t *extra_subscriptions)
     }
     for (size_t i = 0; i < json_array_size(extra_subscriptions); i++) {
         buf_clear(&path);
-        a->format->path_write(slice_str(json_string_value(json_array_get(extra_subscriptions, i))), &path);
+        a->format->path_write(json_slice_at(extra_subscriptions, i), &path);
         subscription_write(a, string_of(&path), &subscriptions);
     }
     int rc = archive_checkpoint(a, false);
@@ -428,7 +426,7 @@ static int active_link(struct archive *a, const char *file)
 
 int archive_script_write(struct archive *a, const char *name, struct slice text, bool is_active, bool *is_renamed_r)
 {
-    struct buf file = {0};
+    AUTO_BUF file = {};
     size_t claimed = json_object_size(a->own_paths);
     script_file_write(slice_str(name), &file);
     *is_renamed_r = buf_len(&file) != strlen(name) + sizeof ".sieve";
@@ -441,7 +439,6 @@ int archive_script_write(struct archive *a, const char *name, struct slice text,
         rc = own_file_write(a, "sieve", string_of(&file), text);
     if (rc == 0 && is_active)
         rc = active_link(a, string_of(&file));
-    buf_close(&file);
     return rc;
 }
 

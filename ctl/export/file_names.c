@@ -19,7 +19,7 @@ static bool is_reserved(struct slice level)
 
 static void mailbox_encode(struct slice name, struct buf *out)
 {
-    struct buf escaped = {0};
+    AUTO_BUF escaped = {};
     for (size_t i = 0; i < name.n; i++) {
         uint8_t c = name.p[i];
         if (c == '.' || c == '\\' || (i == 0 && (c == '~' || (c < 0x80 && is_reserved(name)))))
@@ -28,7 +28,6 @@ static void mailbox_encode(struct slice name, struct buf *out)
             buf_append_byte(&escaped, c == '/' ? '.' : c);
     }
     imap_utf7_encode(buf_slice(&escaped), out);
-    buf_close(&escaped);
 }
 
 static void script_encode(struct slice name, struct buf *out)
@@ -82,7 +81,7 @@ void script_file_write(struct slice script, struct buf *out)
 
 bool export_path_is_plain(const char *path, const char *mailbox)
 {
-    struct buf plain = {0};
+    AUTO_BUF plain = {};
     bool is_maildir = path[0] == '.';
     if (strcmp(mailbox, "INBOX") == 0)
         return path[0] == '\0' || strcmp(path, "inbox") == 0;
@@ -91,7 +90,5 @@ bool export_path_is_plain(const char *path, const char *mailbox)
         buf_append_str(&plain, is_maildir ? "." : buf_len(&plain) ? ".sbd/" : "");
         imap_utf7_encode(level, &plain);
     }
-    bool is_plain = slice_eq(buf_slice(&plain), slice_str(path));
-    buf_close(&plain);
-    return is_plain;
+    return slice_eq(buf_slice(&plain), slice_str(path));
 }

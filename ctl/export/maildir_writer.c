@@ -17,12 +17,10 @@
 
 static int keywords_save(struct archive *a)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     for (size_t i = 0; i < json_array_size(a->current->letters); i++)
         buf_printf(&text, "%zu %s\n", i, json_string_value(json_array_get(a->current->letters, i)));
-    int error = archive_file_replace(a, a->folder, "dovecot-keywords", buf_slice(&text));
-    buf_close(&text);
-    return error;
+    return archive_file_replace(a, a->folder, "dovecot-keywords", buf_slice(&text));
 }
 
 static int part_make(const struct archive *a, const char *name)

@@ -131,8 +131,8 @@ static int entry_copy(struct client *c, json_t *entry, struct slice text, bool w
 
 static int batch_copy(struct client *c, const json_t *entries, size_t first)
 {
-    struct buf body = {0};
-    struct arena a = {0};
+    AUTO_BUF body = {};
+    AUTO_ARENA a = {};
     struct slice texts[MULTIGET_MAX] = {0};
     bool not_found[MULTIGET_MAX] = {0};
     const struct xml_node *root;
@@ -154,8 +154,6 @@ static int batch_copy(struct client *c, const json_t *entries, size_t first)
     }
     for (size_t i = 0; i < n && rc == 0; i++)
         rc = entry_copy(c, json_array_get(entries, first + i), texts[i], not_found[i]);
-    arena_close(&a);
-    buf_close(&body);
     return rc;
 }
 

@@ -64,7 +64,7 @@ static void photo_add(struct interchange_reader *r, struct ical_node *card)
     const char *name = arena_str(card->arena, ical_text(ical_property(card, "FN")));
     const int directory = (int)(basename(w->path) - w->path);
     char path[PATH_MAX], second[PATH_MAX];
-    struct buf image = {0};
+    AUTO_BUF image = {};
     if (strchr(name, '/') || !slice_istarts(ical_value(card, "PHOTO"), SLICE_LITERAL("http")))
         return;
     snprintf(path, sizeof path, "%.*s%s.jpg", directory, w->path, name);
@@ -72,7 +72,6 @@ static void photo_add(struct interchange_reader *r, struct ical_node *card)
     const bool is_unique = member_read(w, second, PHOTO_FILE_MAX, &image) != 0 && buf_len(&image) == 0;
     if (is_unique && member_read(w, path, PHOTO_FILE_MAX, &image) == 0)
         card_photo_set(card, buf_slice(&image));
-    buf_close(&image);
 }
 
 static struct slice stem_of(const char *path)
@@ -146,7 +145,7 @@ static bool is_wanted(const struct walk *w, const char *path)
 
 static void member_take(struct walk *w, const char *path)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct err_detail why;
     if (!path || !is_wanted(w, path) || w->upload->status)
         return;
@@ -160,7 +159,6 @@ static void member_take(struct walk *w, const char *path)
     if (rc && !(rc == ERR_NOTFOUND && strstr(path, "Takeout/")))
         upload_skip(w->upload, path, why.text);
     w->path = "";
-    buf_close(&text);
 }
 
 static bool archive_take(struct walk *w, int fd)
@@ -208,7 +206,7 @@ static void directory_take(struct walk *w, const char *directory, unsigned depth
 static int descriptor_take(struct walk *w, int fd, struct err_detail *e)
 {
     struct stat st = {0};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode)) {
         w->root = fd;
         directory_take(w, "", 0);
@@ -220,7 +218,6 @@ static int descriptor_take(struct walk *w, int fd, struct err_detail *e)
     lseek(fd, 0, SEEK_SET);
     int rc = stream_read(fd, NULL, FILE_MAX, &text);
     rc = rc ? err_set(e, rc, "cannot read it: %s", err_text(rc)) : text_take(w, &text, e);
-    buf_close(&text);
     return rc == ERR_NOTFOUND ? ERR_INVALID : rc;
 }
 

@@ -25,7 +25,7 @@ static int object_get(struct client *c, const char *link, json_t **object_r)
     int rc =
         web_run(c->web, (struct web_request){.link = link, .header = "Prefer: outlook.body-content-type=\"text\""});
     const struct slice body = buf_slice(&c->web->body);
-    *object_r = rc ? NULL : json_loadb((const char *)body.p, body.n, JSON_ALLOW_NUL, NULL);
+    *object_r = rc ? NULL : json_parse(body, JSON_ALLOW_NUL);
     return rc || json_is_object(*object_r) ? rc : err_set(c->web->e, ERR_PROTOCOL, "the response of Graph is not JSON");
 }
 
@@ -56,12 +56,9 @@ static int collect(struct client *c, json_t *value, json_t *list)
 
 static const char *link_of(struct client *c, const char *base, const json_t *object, const char *rest)
 {
-    struct buf id = {0};
+    AUTO_BUF id = {};
     percent_encode(slice_str(json_get_text(object, "id")), PERCENT_UNRESERVED "=", &id);
-    buf_append_byte(&id, 0);
-    const char *link = web_link(c->web, "%s/%s%s", base, (const char *)buf_slice(&id).p, rest);
-    buf_close(&id);
-    return link;
+    return web_link(c->web, "%s/%s%s", base, buf_terminate(&id), rest);
 }
 
 /* Reports an error that concerns only this item or collection. */
@@ -152,7 +149,7 @@ static int sequence_read(struct client *c, const char *events, json_t *exception
 static int event_read(struct client *c, json_t *event, struct arena *a, struct interchange_item *item)
 {
     const char *events = web_link(c->web, "%s/events", c->user), *zone = zone_of(c, event);
-    json_t *series = NULL;
+    json_auto_t *series = NULL;
     int rc = 0;
     if (json_is_object(json_object_get(event, "recurrence")))
         rc = object_get(c, link_of(c, events, event, "?$select=" GRAPH_SERIES_FIELDS "&$expand=exceptionOccurrences"),
@@ -168,7 +165,6 @@ static int event_read(struct client *c, json_t *event, struct arena *a, struct i
         rc = instances_read(c, events, event);
     if (rc == 0)
         graph_event_convert(a, event, &c->person, zone, item);
-    json_decref(series);
     return rc;
 }
 
@@ -177,7 +173,7 @@ static int item_copy(struct client *c, json_t *value, json_t *wanted)
 {
     json_t *entry = json_object_get(wanted, json_get_text(value, "id"));
     struct interchange_item item = {0};
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     if (!entry)
         return 0;
     int rc = c->upload->is_contacts ? contact_read(c, value, entry, &a, &item) : event_read(c, value, &a, &item);
@@ -187,7 +183,6 @@ static int item_copy(struct client *c, json_t *value, json_t *wanted)
     else
         rc = failure_take(c, rc, label_of(c, entry));
     json_object_del(wanted, json_get_text(entry, "id"));
-    arena_close(&a);
     return rc;
 }
 
@@ -196,7 +191,7 @@ static int items_copy(struct upload_server *s, const json_t *entries, size_t lis
 {
     struct client *c = container_of(s, struct client, server);
     const char *query = c->upload->is_contacts ? "" : "?" GRAPH_SEQUENCE_EXPAND;
-    json_t *wanted = json_object();
+    json_auto_t *wanted = json_object();
     int rc = 0;
     for (size_t i = 0; i < json_array_size(entries); i++)
         json_object_set(wanted, json_get_text(json_array_get(entries, i), "id"), json_array_get(entries, i));
@@ -214,7 +209,6 @@ static int items_copy(struct upload_server *s, const json_t *entries, size_t lis
         rc = rc ? failure_take(c, rc, label_of(c, entry)) : item_copy(c, value, wanted);
         json_decref(value);
     }
-    json_decref(wanted);
     return rc;
 }
 
@@ -226,8 +220,7 @@ static int items_list(struct upload_server *s, json_t *entries)
     struct client *c = container_of(s, struct client, server);
     const char *title = c->upload->is_contacts ? "displayName" : "subject,start,hasAttachments";
     int rc = pages_walk(c, web_link(c->web, "%s?$select=id,changeKey,%s&$top=999", c->items, title), collect, entries);
-    for (size_t i = 0; i < json_array_size(entries); i++) {
-        const json_t *entry = json_array_get(entries, i);
+    JSON_EACH(entry, entries) {
         if (rc == 0 && !json_get_text(entry, "id")[0])
             rc = err_set(c->web->e, ERR_PROTOCOL, "Graph lists an item without an id");
         if (json_get_bool(entry, "hasAttachments"))
@@ -297,9 +290,8 @@ int groupware_graph_read(struct upload *u, struct web *w)
                        .web = w,
                        .user = w->path,
                        .person = {.account = u->user, .primary = ""}};
-    json_t *list = json_array();
+    json_auto_t *list = json_array();
     int rc = (u->is_contacts ? folders_copy : calendars_copy)(&c, list);
     json_decref(c.person.known);
-    json_decref(list);
     return rc;
 }

@@ -47,14 +47,13 @@ static const struct field {
 void graph_categories_add(struct ical_node *component, const json_t *object)
 {
     const json_t *names = json_object_get(object, "categories");
-    struct buf list = {0};
+    AUTO_BUF list = {};
     for (size_t i = 0; i < json_array_size(names); i++) {
         buf_append_str(&list, i ? "," : "");
-        ical_escape(slice_str(json_string_value(json_array_get(names, i))), &list);
+        ical_escape(json_slice_at(names, i), &list);
     }
     if (buf_len(&list))
         ical_add(component, "CATEGORIES", buf_slice(&list));
-    buf_close(&list);
 }
 
 static void value_add(struct ical_node *card, const struct field *f, const json_t *value)

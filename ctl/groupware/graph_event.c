@@ -126,7 +126,7 @@ static void rule_add(struct series *s, struct ical_node *entry, const json_t *re
                             : is(pattern, "type", "weekly") ? "WEEKLY"
                                                             : "DAILY";
     char text[ICAL_TIME_TEXT_SIZE];
-    struct buf rule = {0};
+    AUTO_BUF rule = {};
     buf_printf(&rule, "FREQ=%s", frequency);
     if (number(pattern, "interval") > 1)
         buf_printf(&rule, ";INTERVAL=%d", number(pattern, "interval"));
@@ -146,7 +146,6 @@ static void rule_add(struct series *s, struct ical_node *entry, const json_t *re
                    (const char *)ical_time_text(end_s, s->is_all_day ? ICAL_FORM_DATE : ICAL_FORM_UTC, text).p);
     }
     ical_add(entry, "RRULE", buf_slice(&rule));
-    buf_close(&rule);
 }
 
 /* ---- one entry ---- */
@@ -155,7 +154,7 @@ const char *graph_own_address(const struct graph_user *user, const char *address
 {
     const json_t *addresses = json_object_get(user->known, "addresses");
     for (size_t i = 0; i < json_array_size(addresses); i++)
-        if (slice_ieq(slice_str(address), slice_str(json_string_value(json_array_get(addresses, i)))))
+        if (slice_ieq(slice_str(address), json_slice_at(addresses, i)))
             return address;
     const bool is_own = strcasecmp(address, user->account) == 0 || strcasecmp(address, user->primary) == 0;
     return is_own && address[0] ? user->account : NULL;
@@ -164,13 +163,12 @@ const char *graph_own_address(const struct graph_user *user, const char *address
 static struct ical_node *person_add(struct ical_node *entry, const char *property, const char *address,
                                     const char *name)
 {
-    struct buf uri = {0};
+    AUTO_BUF uri = {};
     buf_printf(&uri, "mailto:%s", address);
     struct ical_node *p =
         ical_add(entry, property, strchr(address, '@') ? buf_slice(&uri) : SLICE_LITERAL("invalid:nomail"));
     if (name[0])
         ical_param_set(p, "CN", slice_str(name));
-    buf_close(&uri);
     return p;
 }
 
@@ -195,8 +193,7 @@ static void people_add(const struct series *s, struct ical_node *entry, const js
         own = s->user->account;
     if (json_array_size(attendees) || is_guest)
         person_add(entry, "ORGANIZER", own ? own : json_get_text(who, "address"), json_get_text(who, "name"));
-    for (size_t i = 0; i < json_array_size(attendees); i++) {
-        const json_t *attendee = json_array_get(attendees, i);
+    JSON_EACH(attendee, attendees) {
         who = json_object_get(attendee, "emailAddress");
         own = graph_own_address(s->user, json_get_text(who, "address"));
         is_missing &= !own;
@@ -222,7 +219,7 @@ static void text_add(struct ical_node *entry, const char *name, const char *text
 
 static void details_add(const struct series *s, struct ical_node *entry, const json_t *event)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_printf(&text, "%s%s%s%c", json_get_text(json_object_get(event, "body"), "content"), s->remark,
                json_get_bool(event, "hasAttachments") ? "\n[Attachments were not copied from Microsoft 365.]" : "", 0);
     text_add(entry, "SUMMARY", json_get_text(event, "subject"));
@@ -250,7 +247,6 @@ static void details_add(const struct series *s, struct ical_node *entry, const j
         text_add(alarm, "DESCRIPTION", "Reminder");
         ical_add(alarm, "TRIGGER", buf_slice(&text));
     }
-    buf_close(&text);
 }
 
 static struct ical_node *entry_add(struct series *s, const json_t *event)
@@ -339,14 +335,13 @@ static void zone_choose(struct series *s, const json_t *event, const char *name)
 /* It has from the series what it does not state. */
 static void exception_add(struct series *s, json_t *series, json_t *exception)
 {
-    json_t *event = json_copy(series);
+    json_auto_t *event = json_copy(series);
     json_object_update(event, exception);
     const char *id = json_get_text(exception, "occurrenceId");
     const int64_t original_s =
         id[0] ? occurrence_time(s, id) : tzif_to_local(&s->zone, time_of(s, json_get_text(exception, "originalStart")));
     time_add(s, entry_add(s, event), "RECURRENCE-ID",
              s->is_all_day ? graph_nearest_day(original_s) * ICAL_DAY_S : original_s, s->is_all_day);
-    json_decref(event);
 }
 
 void graph_event_convert(struct arena *a, json_t *event, const struct graph_user *user, const char *zone,

@@ -128,7 +128,7 @@ void upload_gone(struct upload *u, const char *name, const json_t *entries)
 
 static json_t *label_of(const char *origin, const struct interchange_item *item)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     const struct slice title = slice_first(item->title, 80), uid = slice_first(item->uid, 120);
     buf_append_str(&b, origin ? origin : "");
     if (item->line)
@@ -137,10 +137,7 @@ static json_t *label_of(const char *origin, const struct interchange_item *item)
         buf_printf(&b, ", \"%.*s\"", (int)title.n, (const char *)title.p);
     if (uid.n)
         buf_printf(&b, " (UID %.*s)", (int)uid.n, (const char *)uid.p);
-    buf_append_byte(&b, 0);
-    json_t *label = json_string_nocheck((const char *)buf_slice(&b).p);
-    buf_close(&b);
-    return label;
+    return json_string_nocheck(buf_terminate(&b));
 }
 
 static void batch_add(struct upload *u, json_t *row, json_t *label, struct slice text)
@@ -161,11 +158,11 @@ void upload_item(struct upload *u, const json_t *entry, const char *origin, cons
 {
     if (u->status)
         return;
-    json_t *label = label_of(origin, item);
+    json_auto_t *label = label_of(origin, item);
     const json_int_t key = entry ? member_digest(entry, "id") : digest(item->uid);
     const uint64_t place = (u->collection ^ (uint64_t)digest(item->uid)) | 1, sum = checksum64(item->text);
     uint64_t earlier;
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     const struct slice text = interchange_fit(&a, itip_shrink(&a, item->text));
     if (entry && number_map_get(&u->sent, place, NULL))
         flush(u);
@@ -175,8 +172,6 @@ void upload_item(struct upload *u, const json_t *entry, const char *origin, cons
         batch_add(u, json_pack("[I, I, I]", key, member_digest(entry, "version"), (json_int_t)text.n), label, text);
     else if (number_map_get(&u->sent, place, &earlier) && earlier != sum)
         upload_skip(u, json_string_value(label), "the source has another item with the same UID");
-    arena_close(&a);
-    json_decref(label);
 }
 
 static void prune(struct upload *u, const char *name)
@@ -184,30 +179,27 @@ static void prune(struct upload *u, const char *name)
     flush(u);
     if (u->deletions == DELETE_NONE)
         return;
-    json_t *answer = ask(u, json_pack("{s:b}", "prune", u->deletions == DELETE_ANY), SLICE_LITERAL(""));
+    json_auto_t *answer = ask(u, json_pack("{s:b}", "prune", u->deletions == DELETE_ANY), SLICE_LITERAL(""));
     u->counts.removed += json_get_int(answer, "removed");
     if (json_get_int(answer, "withheld"))
         u->report(u, false, name,
                   "the source lacks many of the items imported earlier: add --allow-deletions if they were deleted");
-    json_decref(answer);
 }
 
 int upload_sync(struct upload *u, struct upload_collection c, struct upload_server *s)
 {
     if (u->only_checks || !upload_collection(u, c))
         return 0;
-    json_t *entries = json_array();
+    json_auto_t *entries = json_array();
     int rc = s->list(s, entries);
     const bool is_partial = web_can_continue(s->web, rc);
     if (is_partial)
         upload_skip(u, c.name, s->web->e->text);
-    json_t *wanted = unknown_select(u, entries);
+    json_auto_t *wanted = unknown_select(u, entries);
     if (rc == 0 || is_partial)
         rc = s->fetch(s, wanted, json_array_size(entries));
     if (rc == 0 && !is_partial)
         prune(u, c.name);
-    json_decref(entries);
-    json_decref(wanted);
     return rc;
 }
 

@@ -39,7 +39,7 @@ static void offset_add(struct ical_node *c, const char *name, int offset_s)
 static void observance_add(struct ical_node *parent, const struct observance *o)
 {
     char text[ICAL_TIME_TEXT_SIZE];
-    struct buf rule = {0};
+    AUTO_BUF rule = {};
     const int64_t local_s = o->first_s + o->from;
     if (o->last_s == 0)
         return;
@@ -59,7 +59,6 @@ static void observance_add(struct ical_node *parent, const struct observance *o)
     if (o->last_s < HORIZON_S - YEAR_S) /* a day later, as some readers take UNTIL for local time */
         buf_printf(&rule, ";UNTIL=%s", (const char *)ical_time_text(o->last_s + ICAL_DAY_S, ICAL_FORM_UTC, text).p);
     ical_add(c, "RRULE", buf_slice(&rule));
-    buf_close(&rule);
 }
 
 static void transition_take(struct ical_node *parent, struct observance *o, int64_t s, int from, int to)

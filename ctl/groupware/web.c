@@ -1,5 +1,6 @@
 #include "ctl/groupware/web.h"
 
+#include "base/arena_take.h"
 #include "base/base64.h"
 #include "base/clock.h"
 #include "base/percent.h"
@@ -45,8 +46,7 @@ const char *web_resolve(struct web *w, struct slice link)
             buf_append(&path, w->path, (size_t)(strrchr(w->path, '/') + 1 - w->path));
         percent_encode(link, LINK_CHARACTERS, &path);
     }
-    const char *copy = arena_str(&w->arena, buf_slice(&path));
-    buf_close(&path);
+    const char *copy = arena_take_str(&w->arena, &path);
     w->origin = w->origin ? w->origin : origin; /* the first link is the source */
     if (!origin || strcmp(origin, w->origin) == 0)
         return origin ? copy : NULL;
@@ -57,15 +57,11 @@ const char *web_resolve(struct web *w, struct slice link)
 
 const char *web_link(struct web *w, const char *format, ...)
 {
-    char *text;
     va_list args;
     va_start(args, format);
-    if (vasprintf(&text, format, args) < 0)
-        mem_lacking(0);
+    const char *link = arena_vprintf(&w->arena, format, args);
     va_end(args);
-    const char *copy = arena_str(&w->arena, slice_str(text));
-    mem_free(text);
-    return copy;
+    return link;
 }
 
 int web_open(struct web *w, const char *url)

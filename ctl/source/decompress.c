@@ -83,8 +83,7 @@ struct decompressor *decompressor_new(enum compression kind)
 
 void decompressor_free(struct decompressor **dp)
 {
-    struct decompressor *d = *dp;
-    *dp = NULL;
+    struct decompressor *d = PTR_TAKE(*dp);
     if (!d)
         return;
     if (d->kind == COMPRESSION_GZIP)

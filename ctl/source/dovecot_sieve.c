@@ -31,7 +31,7 @@ static struct dovecot_script *script_add(struct dovecot_scripts *s, struct slice
 
 static void text_read(struct dovecot_scripts *s, struct dovecot_script *script, int dir, const char *file)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (s->arena.total > TOTAL_MAX) {
         script->problem = "the user's scripts are too large in total";
         return;
@@ -43,7 +43,6 @@ static void text_read(struct dovecot_scripts *s, struct dovecot_script *script, 
         script->problem = rc == ERR_TOOBIG   ? "it is larger than 1 MiB"
                           : rc == ERR_DENIED ? "it is a link or a special file, or permission is denied"
                                              : "it cannot be read";
-    buf_close(&text);
 }
 
 static void directory_read(struct dovecot_scripts *s, int home, const char *home_path, const char *name)

@@ -23,8 +23,7 @@ static uint64_t property_number(struct slice plist, struct slice key, uint64_t m
     struct slice value = slice_from(plist, (size_t)(at - plist.p) + key.n);
     value = slice_from(value, slice_find(value, '>') + 1);
     value = slice_first(value, slice_find(value, '<'));
-    uint64_t n;
-    return slice_u64(slice_trim(slice_first(value, slice_find(value, '.'))), max, &n) == 0 ? n : 0;
+    return slice_u64_or(slice_trim(slice_first(value, slice_find(value, '.'))), max, 0);
 }
 
 bool emlx_parse(struct slice file, struct emlx *emlx_r)

@@ -33,8 +33,8 @@ static void line_apply(struct tree *t, struct slice line, struct arena *scratch)
 
 bool export_names_apply(struct tree *t)
 {
-    struct buf text = {0};
-    struct arena scratch = {0};
+    AUTO_BUF text = {};
+    AUTO_ARENA scratch = {};
     int rc = file_read(t->root, EXPORT_NAMES_FILE, NAMES_FILE_MAX, &text, NULL);
     if (rc == 0)
         qsort(t->folder, t->folder_n, sizeof *t->folder, by_path);
@@ -43,8 +43,6 @@ bool export_names_apply(struct tree *t)
                     err_text(rc));
     for (struct slice rest = buf_slice(&text); rc == 0 && rest.n; arena_reset(&scratch))
         line_apply(t, list_line_take(&rest), &scratch);
-    arena_close(&scratch);
-    buf_close(&text);
     return rc == 0;
 }
 
@@ -72,7 +70,7 @@ static bool is_escaped(struct slice line)
 void export_fields_unescape(struct buf *message)
 {
     struct slice all = buf_slice(message), rest = all;
-    struct buf header = {0};
+    AUTO_BUF header = {};
     while (rest.n) {
         struct slice line = slice_first(rest, slice_find(rest, '\n') + 1);
         if (slice_eq(line, SLICE_LITERAL("\n")) || slice_eq(line, SLICE_LITERAL("\r\n")))
@@ -86,5 +84,4 @@ void export_fields_unescape(struct buf *message)
         memcpy(message->base + message->start + removed, buf_slice(&header).p, buf_len(&header));
         buf_consume(message, removed);
     }
-    buf_close(&header);
 }

@@ -87,9 +87,7 @@ bool name_is_metadata(const char *name)
 
 bool starts_with_field(struct slice text)
 {
-    size_t n = 0;
-    while (n < text.n && text.p[n] > ' ' && text.p[n] < 0x7f && text.p[n] != ':')
-        n++;
+    size_t n = slice_span_visible(text, ":");
     struct slice rest = slice_trim(slice_from(text, n));
     return n > 0 && rest.n > 0 && rest.p[0] == ':';
 }
@@ -166,7 +164,7 @@ enum file_kind file_kind_of(int fd, const char *name, const char **why_r)
         return FILE_MESSAGE;
     if (mbox_detect(fd))
         return FILE_MBOX;
-    struct buf head = {0};
+    AUTO_BUF head = {};
     enum file_kind kind;
     bool is_read = head_read(fd, &head);
     *why_r = refusal_of(buf_slice(&head), name);
@@ -180,6 +178,5 @@ enum file_kind file_kind_of(int fd, const char *name, const char **why_r)
         kind = FILE_MESSAGE;
     else
         kind = is_suspect(buf_slice(&head), name) ? FILE_SUSPECT : FILE_OTHER;
-    buf_close(&head);
     return kind;
 }

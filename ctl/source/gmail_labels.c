@@ -69,12 +69,11 @@ static void label_append(struct slice label, struct buf *out)
     size_t before = buf_len(out);
     for (label = slice_trim(label); label.n;) {
         int32_t code;
-        int n = utf8_step(label.p, label.n, &code);
-        if (n <= 0 || code < ' ' || (code >= 0x7f && code < 0xa0))
+        struct slice character = utf8_take(&label, &code);
+        if (code < ' ' || (code >= 0x7f && code < 0xa0))
             utf8_append_replacement(out);
         else
-            buf_append(out, label.p, (size_t)n);
-        label = slice_from(label, n > 0 ? (size_t)n : 1);
+            buf_append_slice(out, character);
     }
     if (buf_len(out) > before)
         buf_append_byte(out, 0);

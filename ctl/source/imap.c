@@ -3,7 +3,6 @@
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -97,8 +96,7 @@ static struct listed listed_take(struct imap *im, struct reply *r)
         buf_append_byte(&b, delimiter.n && c == delimiter.p[0] ? '/' : c == '/' ? '_' : c);
     }
     if (imap_utf7_decode(buf_slice(&b), &readable) != 0) {
-        buf_clear(&readable);
-        buf_append_slice(&readable, buf_slice(&b));
+        buf_set(&readable, buf_slice(&b));
     }
     l.name = arena_copy(&im->arena, buf_slice(&readable));
     l.none |= l.name.n == 0;
@@ -258,7 +256,7 @@ static int examine(struct imap *im, const struct source_mailbox *m, struct err_d
     struct buf b = {0};
     im->exists = im->expunged = im->uidvalidity = im->uidnext = 0;
     buf_append_str(&b, "EXAMINE ");
-    imap_client_quote(&b, m->where);
+    buf_append_quoted(&b, slice_str(m->where));
     int rc = imap_client_command(im, &b, examined, e);
     /* Dovecot denies that a mailbox exists to a user who may not look it up. */
     if (rc == ERR_DENIED && !im->refusal && (strcasecmp(m->name, "INBOX") == 0 || strstr(e->text, "[NOPERM]"))) {
@@ -555,14 +553,12 @@ static int address_parse(struct imap *im, const char *from, struct err_detail *e
 
 static void address_keep(struct imap *im)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     bool is_usual = strcmp(im->port, im->tls ? "993" : "143") == 0;
     buf_printf(&b, "%s:%s %s", im->host, is_usual ? "imap" : im->port, im->s.config.login);
     char *address = arena_str(&im->s.names, buf_slice(&b));
-    for (char *c = address; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
+    slice_lower(address, slice_str(address));
     im->s.address = address;
-    buf_close(&b);
 }
 
 int imap_open(const struct source_config *c, struct source **s_r, struct err_detail *e)

@@ -81,17 +81,6 @@ int imap_client_say(struct imap *im, const char *text, imap_untagged *each, stru
     return imap_client_command(im, &b, each, e);
 }
 
-void imap_client_quote(struct buf *out, const char *text)
-{
-    buf_append_byte(out, '"');
-    for (; *text; text++) {
-        if (*text == '"' || *text == '\\')
-            buf_append_byte(out, '\\');
-        buf_append_byte(out, (uint8_t)*text);
-    }
-    buf_append_byte(out, '"');
-}
-
 /* ---- login ---- */
 
 static int capability(struct imap *im, struct reply *r, bool cut)
@@ -187,9 +176,9 @@ static int login(struct imap *im, struct slice token, struct err_detail *e)
         rc = plain_auth(im, &why);
     } else {
         buf_append_str(&b, "LOGIN ");
-        imap_client_quote(&b, im->s.config.login);
+        buf_append_quoted(&b, slice_str(im->s.config.login));
         buf_append_byte(&b, ' ');
-        imap_client_quote(&b, im->s.config.password);
+        buf_append_quoted(&b, slice_str(im->s.config.password));
         rc = imap_client_command(im, &b, NULL, &why);
     }
     if (rc > 0)

@@ -68,8 +68,6 @@ int imap_client_ensure(struct imap *im, struct err_detail *e);
  * of `each`, which may be NULL. After any other error the connection is lost, and the wire is closed. */
 int imap_client_command(struct imap *im, struct buf *text, imap_untagged *each, struct err_detail *e);
 int imap_client_say(struct imap *im, const char *text, imap_untagged *each, struct err_detail *e);
-/* Appends a quoted string. */
-void imap_client_quote(struct buf *out, const char *text);
 
 /* ---- imap_backoff.c ---- */
 

@@ -181,15 +181,13 @@ static int uidlist_read(struct selection *x, struct err_detail *e)
 /* As POP3 told it, where that is not what we tell by ourselves. */
 static const char *uidl_of(struct source *s, const struct uidlist *u, const struct uidlist_entry *e)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     struct slice format = s->config.uidl_format ? slice_str(s->config.uidl_format) : u->uidl_format;
     if (e->has_uidl)
         buf_append_slice(&b, e->uidl.n ? e->uidl : e->file);
     else if (format.n && !uidl_expand(format, e->uid, u->uidvalidity, e->file, &b))
         buf_clear(&b);
-    const char *uidl = buf_len(&b) ? arena_str(&s->texts, buf_slice(&b)) : NULL;
-    buf_close(&b);
-    return uidl;
+    return buf_len(&b) ? arena_str(&s->texts, buf_slice(&b)) : NULL;
 }
 
 static void uids_assign(struct selection *x)
@@ -265,7 +263,7 @@ static void courier_keywords_assign(struct selection *x)
 
 static void courier_keywords_add(struct selection *x, const struct file *f, struct source_message *m)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct slice numbers = f->courier_numbers;
     if (f->courier_update)
         list_read(x, f->courier_update, SMALL_MAX, &text);
@@ -273,7 +271,6 @@ static void courier_keywords_add(struct selection *x, const struct file *f, stru
         source_keyword(&x->t->s, m, list_line_take(&rest));
     while (!f->courier_update && numbers.n)
         source_keyword(&x->t->s, m, courier_keyword_take(&x->courier, &numbers));
-    buf_close(&text);
 }
 
 /* Thunderbird keeps flags in the header. A file that a server delivered has only the sender's fields there. */
@@ -386,8 +383,7 @@ void maildir_index_free(struct maildir_index **index)
         return;
     mem_free((*index)->at);
     arena_close(&(*index)->paths);
-    mem_free(*index);
-    *index = NULL;
+    mem_free(PTR_TAKE(*index));
 }
 
 /* A change of flags renames the file. One listing serves all messages that were renamed before it. Returns false if the message is

@@ -53,8 +53,7 @@ static const char *place_of(struct mbox *m, uint32_t line)
         return m->path;
     buf_truncate(&m->place, 0);
     buf_printf(&m->place, "%s, line %u", m->path, line);
-    buf_append_byte(&m->place, 0);
-    return (const char *)buf_slice(&m->place).p;
+    return buf_terminate(&m->place);
 }
 
 /* ---- listing ---- */
@@ -155,7 +154,7 @@ static const char *entry_read(struct mbox *m, const struct mbox_entry *entry, st
 static int message_read(struct mbox *m, size_t position, source_each *each, void *arg)
 {
     const struct mbox_entry *entry = entry_of(m, position);
-    struct buf message = {0};
+    AUTO_BUF message = {};
     struct body_hash earlier;
     struct source_text text = {.error = entry_read(m, entry, &message)};
     if (!text.error) {
@@ -174,9 +173,7 @@ static int message_read(struct mbox *m, size_t position, source_each *each, void
     if (!text.error)
         text.octets = buf_slice(&message);
     text.origin = place_of(m, entry->line);
-    int rc = each(arg, &m->s.message[position], &text);
-    buf_close(&message);
-    return rc;
+    return each(arg, &m->s.message[position], &text);
 }
 
 static int mbox_read(struct source *s, size_t first, size_t n, source_each *each, void *arg, struct err_detail *e)
@@ -205,10 +202,8 @@ static void mbox_close(struct source *s)
 bool mbox_detect(int fd)
 {
     struct mbox_file file;
-    struct buf head = {0};
-    bool is_mbox = !mbox_file_init(&file, fd, &head) && mbox_separator_is_first(buf_slice(&head));
-    buf_close(&head);
-    return is_mbox;
+    AUTO_BUF head = {};
+    return !mbox_file_init(&file, fd, &head) && mbox_separator_is_first(buf_slice(&head));
 }
 
 /* Why a file with this start is not an mbox file; NULL if it is one. */
@@ -342,12 +337,10 @@ static void mailbox_name(const struct source_config *c, struct buf *out)
 
 int mbox_open(const struct source_config *c, struct source **s_r, struct err_detail *e)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     int fd = path_open(c->from, O_RDONLY | O_NONBLOCK);
     if (fd < 0)
         return errno == ELOOP ? source_link_refuse(c, e) : err_set(e, ERR_DENIED, "%s: %s", c->from, strerror(errno));
     mailbox_name(c, &name);
-    int rc = mbox_open_fd(c, fd, c->from, buf_slice(&name), s_r, e);
-    buf_close(&name);
-    return rc;
+    return mbox_open_fd(c, fd, c->from, buf_slice(&name), s_r, e);
 }

@@ -1,12 +1,10 @@
 #include "ctl/source/mbox_index.h"
 
+#include "base/format.h"
 #include "ctl/source/file_kind.h"
 #include "ctl/source/mbox_separator.h"
 #include "ctl/source/status_fields.h"
 #include "protocol/backend.h"
-
-#include <stdarg.h>
-#include <stdio.h>
 
 enum {
     WINDOW_SIZE = 1 << 18,
@@ -40,10 +38,7 @@ struct scan {
 void mbox_index_note(struct mbox_index *x, enum source_event event, uint32_t line, const char *format, ...)
 {
     char why[512];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(why, sizeof why, format, args);
-    va_end(args);
+    FORMAT_ARGUMENTS(why, format);
     ARRAY_GROW(x->finding, x->finding_n, x->finding_cap, 16);
     uint32_t reason = string_pool_add(&x->reasons, slice_str(why));
     x->finding[x->finding_n++] = (struct mbox_finding){event, line, (const char *)x->reasons.text[reason].p};

@@ -116,9 +116,7 @@ static enum form form_of(struct slice line)
 /* Empty if the line does not start a header field. */
 static struct slice field_name(struct slice line)
 {
-    size_t n = 0;
-    while (n < line.n && line.p[n] > ' ' && line.p[n] < 0x7f && line.p[n] != ':')
-        n++;
+    size_t n = slice_span_visible(line, ":");
     return slice_first(line, n < line.n && line.p[n] == ':' ? n : 0);
 }
 

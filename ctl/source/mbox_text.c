@@ -7,16 +7,12 @@ enum { HASH_STEP = 1 << 15 };
 /* With its LF. */
 static struct slice line_take(struct slice *rest)
 {
-    struct slice line = slice_first(*rest, slice_find(*rest, '\n') + 1);
-    *rest = slice_from(*rest, line.n);
-    return line;
+    return slice_take(rest, slice_find(*rest, '\n') + 1);
 }
 
 static struct slice unquoted(struct slice line)
 {
-    size_t quotes = 0;
-    while (quotes < line.n && line.p[quotes] == '>')
-        quotes++;
+    size_t quotes = slice_span(line, ">");
     return quotes && line.n > quotes + 5 && memcmp(line.p + quotes, "From ", 5) == 0 ? slice_from(line, 1) : line;
 }
 

@@ -88,17 +88,16 @@ static void text_take(const char *path, struct slice text, enum message_format f
 /* Earlier releases converted every LF of a Maildir's file, and removed nothing. */
 static void earlier_find(struct slice raw, struct message_file *f)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     line_ends_convert_text(raw, &text);
     f->has_earlier = slice_cmp(buf_slice(&text), buf_slice(&f->text)) != 0;
     if (f->has_earlier)
         f->earlier = body_hash_of(buf_slice(&text));
-    buf_close(&text);
 }
 
 static bool part_read(struct tree *t, const char *path, enum message_format format, size_t most, struct message_file *f)
 {
-    struct buf raw = {0};
+    AUTO_BUF raw = {};
     *f = (struct message_file){0};
     int rc = file_read(t->root, path, t->s.config.message_max, &raw, &f->times);
     if (most < SIZE_MAX && t->s.config.scanned)
@@ -114,7 +113,6 @@ static bool part_read(struct tree *t, const char *path, enum message_format form
         text_take(path, buf_slice(&raw), format, most, f);
     if (!f->error && format != MESSAGE_SAVED && most == SIZE_MAX)
         earlier_find(buf_slice(&raw), f);
-    buf_close(&raw);
     return rc != ERR_NOTFOUND;
 }
 
@@ -132,7 +130,7 @@ void message_file_close(struct message_file *f)
 int message_file_pass(struct tree *t, const struct source_message *m, const struct message_file *f, int64_t time_ms,
                       source_each *each, void *arg)
 {
-    struct buf origin = {0};
+    AUTO_BUF origin = {};
     buf_printf(&origin, "%s/%s%c", t->shown, m->where, '\0');
     const struct source_text text = {.time_ms = time_ms,
                                      .octets = buf_slice(&f->text),
@@ -140,9 +138,7 @@ int message_file_pass(struct tree *t, const struct source_message *m, const stru
                                      .earlier = f->has_earlier ? &f->earlier : NULL,
                                      .needs_imap = f->needs_imap,
                                      .origin = (const char *)buf_slice(&origin).p};
-    int rc = each(arg, m, &text);
-    buf_close(&origin);
-    return rc;
+    return each(arg, m, &text);
 }
 
 static int64_t saved_time_ms(const struct message_file *f)

@@ -41,9 +41,7 @@ void protocol_log_close(void)
 /* Takes the next run of letters and digits, and returns its checksum. 0: it is empty. */
 static uint64_t run_take(struct slice *text)
 {
-    size_t n = 0;
-    while (n < text->n && isalnum(text->p[n]))
-        n++;
+    size_t n = slice_span_alnum(*text, "");
     const uint64_t sum = n ? checksum64(slice_first(*text, n)) | 1 : 0;
     *text = slice_from(*text, n + 1);
     return sum;
@@ -62,9 +60,8 @@ static bool is_shown(struct slice word, bool is_prose)
     if (!is_prose)
         return words_have(keywords, word) || slice_u64(word, UINT64_MAX, &number) == 0 ||
                (word.p[0] == '\\' && word.n <= WORD_SHOWN);
-    for (size_t i = 0; i < word.n; i++)
-        if (word.p[i] == '@' || !isgraph(word.p[i]))
-            return false;
+    if (!slice_is_visible(word, "@"))
+        return false;
     for (struct slice rest = word; rest.n;) {
         const uint64_t run = run_take(&rest);
         if (run && number_map_get(&state.hidden, run, NULL))
@@ -82,9 +79,7 @@ static size_t word_length(struct slice text)
         return last == text.p ? text.n : (size_t)(last - text.p) + 1;
     }
     if (text.p[0] != '"') {
-        while (n < text.n && (!text.p[n] || !strchr(" \"()[]{}:,*/=", text.p[n])))
-            n++;
-        return n;
+        return n + slice_cspan(slice_from(text, n), " \"()[]{}:,*/=");
     }
     for (n = 1; n < text.n && text.p[n] != '"'; n++)
         n += text.p[n] == '\\';
@@ -148,11 +143,10 @@ void protocol_log_http(const char *method, const char *path, long status, struct
         return;
     (void)snprintf(prefix, sizeof prefix, "HTTP %ld, %zu bytes: %s ", status, body.n, method);
     line_write(prefix, slice_make(path, strcspn(path, "?")), false);
-    json_t *error = status >= 300 && body.p ? json_loadb((const char *)body.p, body.n, 0, NULL) : NULL;
+    json_auto_t *error = status >= 300 && body.p ? json_parse(body, 0) : NULL;
     const char *code = json_get_text(json_object_get(error, "error"), "code");
     if (code[0] && !code[strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz")])
         (void)fprintf(state.file, "(error code %.60s)\n", code);
-    json_decref(error);
 }
 
 void protocol_log_remark(const char *what, const char *text)

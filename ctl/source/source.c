@@ -55,8 +55,7 @@ int source_open(const struct source_config *c, struct source **s_r, struct err_d
 
 void source_close(struct source **sp)
 {
-    struct source *s = *sp;
-    *sp = NULL;
+    struct source *s = PTR_TAKE(*sp);
     if (!s)
         return;
     arena_close(&s->names);
@@ -97,7 +96,7 @@ void source_messages_sort(struct source *s)
 /* Where the server does not say it of each. */
 static void uidls_make(struct source *s)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     for (size_t i = 0; s->config.uidl_format && s->pop3 && s->uidvalidity && i < s->message_n; i++) {
         struct source_message *m = &s->message[i];
         buf_clear(&b);
@@ -105,7 +104,6 @@ static void uidls_make(struct source *s)
             uidl_expand(slice_str(s->config.uidl_format), m->uid, s->uidvalidity, slice_make(NULL, 0), &b))
             m->uidl = arena_str(&s->texts, buf_slice(&b));
     }
-    buf_close(&b);
 }
 
 int source_select(struct source *s, const struct source_mailbox *m, struct err_detail *e)

@@ -108,7 +108,7 @@ static size_t list_find(struct slice level, size_t *rank_r)
     if (level.n == 0 || slice_find(level, '|') < level.n)
         return LISTS;
     pthread_once(&folded_once, lists_fold);
-    struct buf word = {0};
+    AUTO_BUF word = {};
     buf_append_byte(&word, '|');
     buf_append_slice(&word, level);
     buf_append_byte(&word, '|');
@@ -122,7 +122,6 @@ static size_t list_find(struct slice level, size_t *rank_r)
         }
     }
     free(key);
-    buf_close(&word);
     return list;
 }
 

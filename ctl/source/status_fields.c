@@ -28,8 +28,7 @@ struct reading {
 
 static uint32_t decimal_take(struct slice *value)
 {
-    uint64_t n;
-    return slice_u64(slice_token(value, ""), UINT32_MAX - 1, &n) == 0 ? (uint32_t)n : 0;
+    return (uint32_t)slice_u64_or(slice_token(value, ""), UINT32_MAX - 1, 0);
 }
 
 /* 0 unless the word has one to eight hex digits and nothing else. */
@@ -56,10 +55,7 @@ static void deleted_set(struct reading *r)
 /* flag-keyword = atom (RFC 9051 9) */
 bool status_keyword_is_valid(struct slice word)
 {
-    for (size_t i = 0; i < word.n; i++)
-        if (word.p[i] <= ' ' || word.p[i] >= 0x7f || strchr("(){%*\"\\]", word.p[i]))
-            return false;
-    return word.n > 0 && word.n <= KEYWORD_LENGTH_MAX;
+    return word.n > 0 && word.n <= KEYWORD_LENGTH_MAX && slice_is_visible(word, "(){%*\"\\]");
 }
 
 static void keyword_add(struct status_fields *f, struct slice word)
@@ -260,7 +256,7 @@ void status_fields_strip(struct buf *message, unsigned kinds)
 {
     struct slice all = buf_slice(message);
     struct header_field field;
-    struct buf kept = {0};
+    AUTO_BUF kept = {};
     size_t done = 0; /* the end of the last field that is removed */
     for (size_t at = 0; header_next(all, &at, &field);) {
         if (known_find(field.name, kinds)) {
@@ -274,5 +270,4 @@ void status_fields_strip(struct buf *message, unsigned kinds)
     if (header.n)
         memcpy(message->base + message->start + done - header.n, header.p, header.n);
     buf_consume(message, done - buf_len(&kept));
-    buf_close(&kept);
 }

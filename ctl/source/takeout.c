@@ -88,7 +88,7 @@ static uint32_t mailbox_of_label(struct sorting *s, uint32_t number)
         [GMAIL_SENT] = USE_SENT, [GMAIL_DRAFTS] = USE_DRAFTS, [GMAIL_SPAM] = USE_JUNK, [GMAIL_TRASH] = USE_TRASH};
     struct label *l = &s->label[number];
     struct slice label = s->names.text[number];
-    struct buf name = {0};
+    AUTO_BUF name = {};
     if (l->mailbox != NO_MAILBOX)
         return l->mailbox;
     if (s->t->names.n >= (l->role == GMAIL_USER ? USER_MAILBOXES_MAX : SOURCE_MAILBOXES_MAX - 2)) {
@@ -100,7 +100,6 @@ static uint32_t mailbox_of_label(struct sorting *s, uint32_t number)
     }
     mailbox_name_make(l->role == GMAIL_INBOX ? SLICE_LITERAL("INBOX") : label, &name);
     l->mailbox = mailbox_of_name(s->t, buf_slice(&name), uses[l->role]);
-    buf_close(&name);
     return l->mailbox;
 }
 

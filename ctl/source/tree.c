@@ -1,11 +1,11 @@
 #include "ctl/source/tree.h"
 
+#include "base/format.h"
 #include "ctl/source/file_kind.h"
 #include "ctl/source/mbox.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -27,33 +27,27 @@ const char *path_join(struct arena *a, const char *first, const char *second)
 void tree_report(struct tree *t, enum source_event event, const char *path, const char *format, ...)
 {
     char why[REPORT_MAX];
-    struct arena a = {0};
-    va_list arguments;
+    AUTO_ARENA a = {};
     if (t->s.is_repeat)
         return;
-    va_start(arguments, format);
-    vsnprintf(why, sizeof why, format, arguments);
-    va_end(arguments);
+    FORMAT_ARGUMENTS(why, format);
     const char *what = path_join(&a, t->shown, path);
     if (event == SOURCE_SKIPPED && !t->first_skipped.text[0])
         err_set(&t->first_skipped, ERR_NOTFOUND, "%s: %s", what, why);
     source_report(&t->s.config, event, what, why);
-    arena_close(&a);
 }
 
 /* ---- mbox files ---- */
 
 int tree_mbox_open(struct tree *t, const char *path, const char *name, struct source **s_r, struct err_detail *e)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     const char *shown = path_join(&a, t->shown, path);
     int fd = file_open(t->root, path);
     *s_r = NULL;
     if (fd < 0)
         err_set(e, fd, "cannot read %s: %s", shown, err_text(fd));
-    int rc = fd < 0 ? fd : mbox_open_fd(&t->s.config, fd, shown, slice_str(name), s_r, e);
-    arena_close(&a);
-    return rc;
+    return fd < 0 ? fd : mbox_open_fd(&t->s.config, fd, shown, slice_str(name), s_r, e);
 }
 
 static const struct source_mailbox *label_find(const struct source *mbox, const char *label)

@@ -36,7 +36,7 @@ static bool level_decode(struct slice level, struct buf *out)
 /* What the store refuses in a name becomes "_". */
 static bool level_append(struct buf *name, struct slice level)
 {
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
     bool is_exact = level_decode(level, &decoded);
     struct slice rest = buf_slice(&decoded);
     if (buf_len(name))
@@ -46,15 +46,12 @@ static bool level_append(struct buf *name, struct slice level)
         is_exact = false;
     }
     while (rest.n) {
-        int32_t c = 0;
-        int n = utf8_step(rest.p, rest.n, &c);
-        bool is_valid = n > 0 && c >= ' ' && c != '/' && (c < 0x7f || c >= 0xa0) && c != 0x2028 && c != 0x2029;
-        size_t length = n > 0 ? (size_t)n : 1;
-        buf_append_slice(name, is_valid ? slice_first(rest, length) : SLICE_LITERAL("_"));
+        int32_t c;
+        struct slice character = utf8_take(&rest, &c);
+        bool is_valid = !utf8_is_control(c) && c != '/';
+        buf_append_slice(name, is_valid ? character : SLICE_LITERAL("_"));
         is_exact &= is_valid;
-        rest = slice_from(rest, length);
     }
-    buf_close(&decoded);
     return is_exact;
 }
 
@@ -117,7 +114,7 @@ static void subscriptions_apply(struct tree *t, struct slice text, bool is_couri
 {
     struct subscriptions list;
     struct buf line = {0}, name = {0};
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     subscriptions_begin(&list, text);
     while (subscriptions_next(&list, &line)) {
         if (is_courier && slice_istarts(buf_slice(&line), SLICE_LITERAL("INBOX.")))
@@ -132,7 +129,6 @@ static void subscriptions_apply(struct tree *t, struct slice text, bool is_couri
     }
     buf_close(&line);
     buf_close(&name);
-    arena_close(&a);
 }
 
 /* Without a list, only a server's folders stay unsubscribed: many clients would not show the others. */

@@ -51,25 +51,22 @@ static const char *path_of(struct directory *d, const char *entry)
 
 static bool has_sibling(struct directory *d, struct slice stem, const char *suffix)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     buf_append_slice(&name, stem);
     buf_append(&name, suffix, strlen(suffix) + 1);
-    bool has = listing_find(&d->listing, (const char *)buf_slice(&name).p) != NULL;
-    buf_close(&name);
-    return has;
+    return listing_find(&d->listing, (const char *)buf_slice(&name).p) != NULL;
 }
 
 /* The name of a mailbox in d. path: of its file or directory. */
 static const char *name_make(struct directory *d, const char *prefix, const char *path, struct slice levels,
                              uint8_t separator)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     buf_append_str(&b, prefix);
     bool is_exact = name_levels_append(&b, levels, separator);
     const char *name = arena_str(&d->scratch, buf_slice(&b));
     if (!is_exact)
         tree_report(d->t, SOURCE_NOTE, path, "not a valid mailbox name: it is imported as \"%s\"", name);
-    buf_close(&b);
     return name;
 }
 

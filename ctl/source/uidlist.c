@@ -14,17 +14,13 @@ struct slice list_line_take(struct slice *rest)
 
 static struct slice word_take(struct slice *line)
 {
-    while (line->n && line->p[0] == ' ')
-        *line = slice_from(*line, 1);
-    struct slice word = slice_first(*line, slice_find(*line, ' '));
-    *line = slice_from(*line, word.n);
-    return word;
+    slice_take(line, slice_span(*line, " "));
+    return slice_take(line, slice_find(*line, ' '));
 }
 
 static uint32_t number(struct slice text)
 {
-    uint64_t n;
-    return slice_u64(text, UINT32_MAX, &n) == 0 ? (uint32_t)n : 0;
+    return (uint32_t)slice_u64_or(text, UINT32_MAX, 0);
 }
 
 /* ---- dovecot-uidlist ---- */

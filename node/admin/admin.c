@@ -1,5 +1,7 @@
+#include "base/format.h"
 #include "node/admin/admin.h"
 #include "node/admin/dry_run.h"
+#include "node/core/cluster/upgrade.h"
 #include "node/identity/access/access.h"
 #include "node/admin/audit.h"
 
@@ -10,7 +12,6 @@
 #include "node/admin/steps.h"
 #include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
-#include "node/core/cluster/upgrade.h"
 #include "node/core/runtime/address.h"
 #include "node/core/runtime/frame.h"
 #include "protocol/admin/result.h"
@@ -18,7 +19,6 @@
 #include "replication/zone_barrier.h"
 #include "store/audit.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 /* ---- calls ---- */
@@ -189,10 +189,7 @@ bool admin_progress(struct admin_call *c, json_t *progress)
 void admin_fail(struct admin_call *c, int code, const char *hint, const char *format, ...)
 {
     char text[1024];
-    va_list ap;
-    va_start(ap, format);
-    vsnprintf(text, sizeof text, format, ap);
-    va_end(ap);
+    FORMAT_ARGUMENTS(text, format);
     if ((code == ERR_UNAVAILABLE || code == ERR_TIMEOUT) && replication_zone_refuses(c->host->services->replication))
         hint = "changes need two zones (acknowledge.zones), and the second one is away; see: mailctl status";
     struct err_detail elsewhere;
@@ -460,12 +457,10 @@ static void barrier_begin(struct admin_call *c, admin_handler *then, void (*run)
 
 uint32_t admin_format(const struct admin_call *c)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
         return store_format_newest;
-    uint32_t format = store_view_format(v);
-    store_view_close(&v);
-    return format;
+    return store_view_format(v);
 }
 
 int64_t admin_now_ms(const struct admin_call *c)
@@ -529,8 +524,7 @@ void admin_later(struct admin_call *c, unsigned ms, admin_handler *then)
 {
     struct pause *p = mem_zalloc(sizeof *p);
     *p = (struct pause){.call = c, .then = then};
-    uv_timer_init(&c->host->loop->uv, &p->timer);
-    p->timer.data = p;
+    loop_timer_init(&c->host->loop->uv, &p->timer, p);
     uv_timer_start(&p->timer, pause_over, ms, 0);
 }
 

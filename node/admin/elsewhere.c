@@ -18,7 +18,7 @@ static bool argument_hint(struct store_view *v, const char *value, struct err_de
 
 bool admin_elsewhere_hint(const struct admin_call *c, struct err_detail *hint_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     const struct admin_arg *args = c->request.verb->args;
     bool is_found = false;
     if (c->principal.role != ROLE_ADMINISTRATOR || !pair_any(c->host->services) || !admin_is_member(c->host) ||
@@ -28,6 +28,5 @@ bool admin_elsewhere_hint(const struct admin_call *c, struct err_detail *hint_r)
         const char *value = a->idn ? json_get_string(c->request.args, a->name) : NULL;
         is_found = value && argument_hint(v, value, hint_r);
     }
-    store_view_close(&v);
     return is_found;
 }

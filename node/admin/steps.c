@@ -56,8 +56,7 @@ void admin_wake(struct admin_call *c)
 static struct frame *step_frame(struct admin_call *c)
 {
     store_view_close(&c->frame->view);
-    c->frame->view = c->view;
-    c->view = NULL;
+    c->frame->view = PTR_TAKE(c->view);
     return c->frame;
 }
 
@@ -101,10 +100,8 @@ bool admin_commit_step(struct admin_call *c, const admin_command *command, const
 {
     const char *first = c->request.verb->args[0].name;
     c->audit.more_follows = true;
-    json_t *answer = commit(c, command, first ? first : "", hint);
-    bool is_done = answer != NULL;
-    json_decref(answer);
-    return is_done;
+    json_auto_t *answer = commit(c, command, first ? first : "", hint);
+    return answer != NULL;
 }
 
 bool admin_commit(struct admin_call *c, const admin_command *command, const char *name_key, const char *hint)
@@ -234,10 +231,9 @@ struct pieces {
 static void piece_run(struct compute_job *job)
 {
     struct pieces *p = container_of(job, struct pieces, job);
-    struct store_view *v = nullptr;
+    AUTO_VIEW v = nullptr;
     p->status = store_view_open(p->call->host->services->store, &v);
     job->more = p->status == 0 && p->piece(p->arg, v);
-    store_view_close(&v);
 }
 
 static void pieces_done(struct task *t)

@@ -1,5 +1,6 @@
 #include "protocol/acme/acme.h"
 
+#include "base/json.h"
 #include "base/url.h"
 
 #include <jansson.h>
@@ -25,19 +26,13 @@ bool acme_url_is_allowed(const char *directory, const char *url)
 
 bool acme_nonce_take(struct slice field, char nonce_r[ACME_NONCE_MAX])
 {
-    for (size_t i = 0; i < field.n; i++)
-        if (!strchr("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_", field.p[i]) || !field.p[i])
-            return false;
-    if (field.n == 0 || field.n >= ACME_NONCE_MAX)
-        return false;
-    memcpy(nonce_r, field.p, field.n);
-    nonce_r[field.n] = 0;
-    return true;
+    return field.n > 0 && field.n < ACME_NONCE_MAX && slice_is_alnum(field, "-_") &&
+           slice_copy(nonce_r, ACME_NONCE_MAX, field);
 }
 
 static json_t *document(struct slice json)
 {
-    json_t *all = json_loadb((const char *)json.p, json.n, JSON_REJECT_DUPLICATES, NULL);
+    json_t *all = json_parse(json, JSON_REJECT_DUPLICATES);
     if (json_is_object(all))
         return all;
     json_decref(all);
@@ -56,13 +51,12 @@ static bool url_take(const char *directory, const json_t *value, char out[ACME_U
 
 int acme_directory_read(const char *directory, struct slice json, struct acme_directory *d)
 {
-    json_t *all = document(json);
+    json_auto_t *all = document(json);
     bool good = url_take(directory, json_object_get(all, "newNonce"), d->nonce) &&
                 url_take(directory, json_object_get(all, "newAccount"), d->account) &&
                 url_take(directory, json_object_get(all, "newOrder"), d->order);
     url_take(directory, json_object_get(all, "renewalInfo"), d->renewal);
     d->bound = json_is_true(json_object_get(json_object_get(all, "meta"), "externalAccountRequired"));
-    json_decref(all);
     return good ? 0 : ERR_PROTOCOL;
 }
 
@@ -95,17 +89,15 @@ static void refusal_take(const json_t *problem, struct acme_refusal *r)
 {
     const char *type = json_string_value(json_object_get(problem, "type"));
     const char *last = type ? strrchr(type, ':') : NULL;
-    json_t *word = json_string(last ? last + 1 : "");
+    json_auto_t *word = json_string(last ? last + 1 : "");
     text_take(word, r->type, sizeof r->type);
     text_take(json_object_get(problem, "detail"), r->detail, sizeof r->detail);
-    json_decref(word);
 }
 
 void acme_refusal_read(struct slice json, struct acme_refusal *r)
 {
-    json_t *all = document(json);
+    json_auto_t *all = document(json);
     refusal_take(all, r);
-    json_decref(all);
 }
 
 int acme_order_read(const char *directory, struct slice json, struct acme_order *o)
@@ -122,13 +114,11 @@ int acme_order_read(const char *directory, struct slice json, struct acme_order 
 
 int acme_authorization_read(const char *directory, struct slice json, struct acme_authorization *a)
 {
-    json_t *all = document(json), *challenge;
+    json_auto_t *all = document(json);
     bool good = state_take(json_object_get(all, "status"), &a->state);
-    size_t i;
     a->challenge[0] = a->token[0] = 0;
     a->refusal = (struct acme_refusal){{0}, {0}};
-    json_array_foreach(json_object_get(all, "challenges"), i, challenge)
-    {
+    JSON_EACH(challenge, json_object_get(all, "challenges")) {
         const char *type = json_string_value(json_object_get(challenge, "type"));
         if (!type || strcmp(type, "http-01") != 0)
             continue;
@@ -137,7 +127,6 @@ int acme_authorization_read(const char *directory, struct slice json, struct acm
         snprintf(a->token, sizeof a->token, "%s", token && strlen(token) < sizeof a->token ? token : "");
         refusal_take(json_object_get(challenge, "error"), &a->refusal);
     }
-    json_decref(all);
     return good ? 0 : ERR_PROTOCOL;
 }
 

@@ -30,8 +30,7 @@ void acme_key_free(struct acme_key **k)
 {
     if (*k)
         EVP_PKEY_free((*k)->pkey);
-    mem_free(*k);
-    *k = NULL;
+    mem_free(PTR_TAKE(*k));
 }
 
 void acme_key_write(const struct acme_key *k, struct buf *out)
@@ -91,10 +90,9 @@ void acme_key_public(const struct acme_key *k, struct buf *out)
 
 void acme_key_thumbprint(const struct acme_key *k, struct buf *out)
 {
-    struct buf public = {0};
+    AUTO_BUF public = {};
     uint8_t hash[HASH];
     acme_key_public(k, &public);
     ENSURE(EVP_Digest(buf_slice(&public).p, buf_len(&public), hash, NULL, EVP_sha256(), NULL) == 1);
     base64url_encode(slice_make(hash, sizeof hash), out);
-    buf_close(&public);
 }

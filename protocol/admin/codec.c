@@ -1,5 +1,6 @@
 #include "protocol/admin/codec.h"
 
+#include "base/json.h"
 #include "base/mem.h"
 #include "base/url_password.h"
 #include "protocol/admin/former_names.h"
@@ -87,13 +88,9 @@ static bool choice_valid(const char *choices, const char *value)
 
 static bool list_valid(const json_t *value)
 {
-    size_t i;
-    json_t *item;
-
     if (!json_is_array(value) || json_array_size(value) == 0)
         return false;
-    json_array_foreach(value, i, item)
-    {
+    JSON_EACH(item, value) {
         if (!json_is_string(item) || json_string_length(item) == 0)
             return false;
     }
@@ -135,11 +132,7 @@ static int arg_check(const struct admin_arg *a, const json_t *value, struct err_
 
 int admin_args_check(const struct admin_verb *verb, json_t *args, struct err_detail *detail)
 {
-    const char *name;
-    json_t *value;
-
-    json_object_foreach(args, name, value)
-    {
+    JSON_EACH_MEMBER(name, value, args) {
         const struct admin_arg *a = admin_verb_arg(verb, name);
         if (!a)
             return err_set(detail, ERR_INVALID, "%s takes no argument %s", verb->name, name);
@@ -190,13 +183,11 @@ static int request_take(json_t *root, struct admin_request *r_r, struct err_deta
 
 int admin_request_parse(struct slice line, struct admin_request *r_r, struct err_detail *detail)
 {
-    json_t *root = admin_object_parse(line);
+    json_auto_t *root = admin_object_parse(line);
 
     if (!root)
         return err_set(detail, ERR_PROTOCOL, "not a JSON object");
-    int rv = request_take(root, r_r, detail);
-    json_decref(root);
-    return rv;
+    return request_take(root, r_r, detail);
 }
 
 void admin_request_close(struct admin_request *r)
@@ -325,10 +316,9 @@ void admin_progress_write(json_t *progress, struct buf *out)
 
 static json_t *error_json(const char *text)
 {
-    struct buf hidden = {0};
+    AUTO_BUF hidden = {};
     json_t *value = text_json((const char *)url_passwords_hide(slice_str(text), &hidden).p);
 
-    buf_close(&hidden);
     return value;
 }
 

@@ -7,13 +7,6 @@ bool groupware_is_server(const char *source)
     return strcmp(source, "google") == 0 || strcmp(source, "microsoft") == 0 || strstr(source, "://");
 }
 
-static bool prefix_take(struct slice *text, const char *prefix)
-{
-    const bool has = slice_istarts(*text, slice_str(prefix));
-    *text = slice_from(*text, has ? strlen(prefix) : 0);
-    return has;
-}
-
 static bool names_user(struct slice text)
 {
     return slice_contains(text, SLICE_LITERAL("%u")) || slice_contains(text, SLICE_LITERAL("%n"));
@@ -34,9 +27,9 @@ int groupware_server_parse(const char *source, bool is_contacts, struct groupwar
     struct groupware_server s = {.is_confined = !slice_contains(rest, SLICE_LITERAL("%n")) ||
                                                 slice_contains(rest, SLICE_LITERAL("%u")) ||
                                                 slice_contains(rest, SLICE_LITERAL("%d"))};
-    s.is_graph = prefix_take(&rest, "graph+");
-    s.has_kind = prefix_take(&rest, "caldav+") ? !is_contacts : !prefix_take(&rest, "carddav+") || is_contacts;
-    s.scheme = slice_str(prefix_take(&rest, "https://") ? "https://" : prefix_take(&rest, "http://") ? "http://" : "");
+    s.is_graph = slice_iskip(&rest, "graph+");
+    s.has_kind = slice_iskip(&rest, "caldav+") ? !is_contacts : !slice_iskip(&rest, "carddav+") || is_contacts;
+    s.scheme = slice_str(slice_iskip(&rest, "https://") ? "https://" : slice_iskip(&rest, "http://") ? "http://" : "");
     s.host = slice_first(rest, slice_find(rest, '/'));
     s.path = s.is_graph ? SLICE_LITERAL("/v1.0/users/%u") : slice_from(rest, s.host.n);
     for (size_t at; (at = slice_find(s.host, '@')) < s.host.n; s.host = slice_from(s.host, at + 1))

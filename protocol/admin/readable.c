@@ -53,7 +53,7 @@ static bool label_write(struct slice label, bool is_top, struct buf *out)
 
 static void name_write(struct slice name, struct buf *out)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     bool safe = true;
     size_t labels = 0;
 
@@ -67,20 +67,11 @@ static void name_write(struct slice name, struct buf *out)
             buf_append_byte(&text, '.');
     }
     buf_append_slice(out, safe && labels > 1 ? buf_slice(&text) : name);
-    buf_close(&text);
 }
 
 static bool is_name_byte(uint8_t c)
 {
     return c >= 0x80 || isalnum(c) || c == '-' || c == '.';
-}
-
-static bool has_any(struct slice text, const char *bytes)
-{
-    for (; *bytes; bytes++)
-        if (slice_find(text, (uint8_t)*bytes) < text.n)
-            return true;
-    return false;
 }
 
 /* Local parts stay as they are, and may have "_" or "=". */
@@ -90,7 +81,7 @@ static void word_write(struct slice word, struct buf *out)
 
     while (start > 0 && word.p[start - 1] != '@')
         start--;
-    if (has_any(word, "/\\") || has_any(slice_from(word, start), "=_"))
+    if (slice_has_any(word, "/\\") || slice_has_any(slice_from(word, start), "=_"))
         start = word.n;
     buf_append_slice(out, slice_first(word, start));
     for (struct slice rest = slice_from(word, start); rest.n > 0;) {

@@ -18,7 +18,7 @@ bool admin_is_incomplete(const json_t *data)
 
 bool admin_result_judge(const struct admin_verb *verb, json_t *data)
 {
-    struct buf counts = {};
+    AUTO_BUF counts = {};
     for (struct slice rest = slice_str(verb->fails_if), name; (name = slice_word(&rest)).n > 0;) {
         const json_int_t n = json_integer_value(json_object_getn(data, (const char *)name.p, name.n));
         if (n > 0)
@@ -28,6 +28,5 @@ bool admin_result_judge(const struct admin_verb *verb, json_t *data)
     buf_append_byte(&counts, 0);
     if (!passes && !verb->looks && !verb->checks && !admin_is_incomplete(data))
         admin_incomplete(data, json_sprintf("The result is incomplete%s.", (const char *)buf_slice(&counts).p));
-    buf_close(&counts);
     return passes;
 }

@@ -77,8 +77,7 @@ static json_t *type_parse(const char **at)
             json_object_update(schema, other);
             json_object_set(schema, "type", types);
         } else {
-            json_decref(schema);
-            schema = NULL;
+            json_decref(PTR_TAKE(schema));
         }
         json_decref(types);
         json_decref(other);

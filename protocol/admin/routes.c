@@ -1,5 +1,6 @@
 #include "protocol/admin/routes.h"
 
+#include "base/json.h"
 #include "base/percent.h"
 #include "protocol/admin/codec.h"
 
@@ -68,11 +69,8 @@ static int path_write(const char *path, json_t *args, struct buf *out, struct er
 
 static void query_write(json_t *members, struct buf *out)
 {
-    const char *name;
-    json_t *value;
     char separator = '?';
-    json_object_foreach(members, name, value)
-    {
+    JSON_EACH_MEMBER(name, value, members) {
         size_t n = json_is_array(value) ? json_array_size(value) : 1;
         for (size_t i = 0; i < n; i++, separator = '&') {
             buf_printf(out, "%c%s=", separator, name);
@@ -95,11 +93,9 @@ static void removal_add(const char *file_option, json_t *path, json_t *members)
 int admin_route_request(const struct admin_verb *verb, const struct admin_route *route, json_t *args,
                         struct buf *target, json_t **body_r, struct err_detail *e)
 {
-    json_t *members = json_object(), *value;
-    const char *name;
+    json_auto_t *members = json_object();
     int rc = path_write(route->path, args, target, e);
-    json_object_foreach(args, name, value)
-    {
+    JSON_EACH_MEMBER(name, value, args) {
         const struct admin_arg *a = admin_verb_arg(verb, name);
         if (a && names_client_file(name))
             removal_add(name, value, members);
@@ -111,6 +107,5 @@ int admin_route_request(const struct admin_verb *verb, const struct admin_route 
     *body_r = rc == 0 && admin_method_has_body(route->method) ? json_incref(members) : NULL;
     if (rc == 0 && !*body_r)
         query_write(members, target);
-    json_decref(members);
     return rc;
 }

@@ -16,12 +16,7 @@ struct number {
 
 static struct slice digits_take(struct slice *text)
 {
-    size_t n = 0;
-    while (n < text->n && text->p[n] >= '0' && text->p[n] <= '9')
-        n++;
-    struct slice digits = slice_first(*text, n);
-    *text = slice_from(*text, n);
-    return digits;
+    return slice_take(text, slice_span(*text, ASCII_DIGITS));
 }
 
 /* What may separate thousands at the start of the text: a comma, a point, an apostrophe or a space. */

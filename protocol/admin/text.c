@@ -5,8 +5,6 @@
 #include "base/split.h"
 #include "base/utf8.h"
 
-#include <ctype.h>
-#include <stdio.h>
 #include <strings.h>
 
 static bool fits_json(struct slice s)
@@ -26,20 +24,16 @@ json_t *admin_text(struct slice s)
 {
     if (fits_json(s))
         return json_stringn_nocheck(s.n ? (const char *)s.p : "", s.n);
-    struct buf escaped = {0};
+    AUTO_BUF escaped = {};
     admin_text_append(&escaped, s);
-    json_t *text = json_stringn_nocheck((const char *)buf_slice(&escaped).p, buf_len(&escaped));
-    buf_close(&escaped);
-    return text;
+    return json_stringn_nocheck((const char *)buf_slice(&escaped).p, buf_len(&escaped));
 }
 
 json_t *admin_base64(struct slice bytes)
 {
-    struct buf encoded = {0};
+    AUTO_BUF encoded = {};
     base64_encode(bytes, &encoded);
-    json_t *text = json_stringn_nocheck(bytes.n ? (const char *)buf_slice(&encoded).p : "", buf_len(&encoded));
-    buf_close(&encoded);
-    return text;
+    return json_stringn_nocheck(bytes.n ? (const char *)buf_slice(&encoded).p : "", buf_len(&encoded));
 }
 
 json_t *admin_time_or_null(int64_t ms)
@@ -69,8 +63,6 @@ const char *admin_mailbox(const char *name)
 
 struct slice admin_lower(const char *address, char out[ADMIN_ADDRESS_MAX])
 {
-    snprintf(out, ADMIN_ADDRESS_MAX, "%s", address);
-    for (char *p = out; *p; p++)
-        *p = (char)tolower((unsigned char)*p);
-    return slice_str(out);
+    slice_copy(out, ADMIN_ADDRESS_MAX, slice_str(address));
+    return slice_lower(out, slice_str(out));
 }

@@ -35,11 +35,9 @@ static bool take(struct slice s, char out[SETUP_ADDRESS_MAX])
 /* Of a form or a link. A '+' stays one: no address has spaces. */
 static bool encoded_take(struct slice in, char out[SETUP_ADDRESS_MAX])
 {
-    struct buf text = {0};
-    bool good = percent_decode_append(in, &text) && buf_len(&text) < SETUP_ADDRESS_MAX &&
-                take(slice_trim(buf_slice(&text)), out);
-    buf_close(&text);
-    return good;
+    AUTO_BUF text = {};
+    return percent_decode_append(in, &text) && buf_len(&text) < SETUP_ADDRESS_MAX &&
+           take(slice_trim(buf_slice(&text)), out);
 }
 
 bool setup_address_query(struct slice query, char out[SETUP_ADDRESS_MAX])

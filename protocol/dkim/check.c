@@ -89,7 +89,7 @@ static enum dkim_result key_find(const struct dkim_signature *s, struct slice re
 
 static void own_field_canonical(const struct dkim_signature *s, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
     buf_append_slice(&line, slice_first(s->line, s->value_at));
     buf_append_slice(&line, slice_from(s->line, s->value_at + s->value_n));
     struct slice all = buf_slice(&line);
@@ -100,13 +100,12 @@ static void own_field_canonical(const struct dkim_signature *s, struct buf *out)
         dkim_value_canonical(slice_trim(slice_first(all, colon)), slice_from(all, colon + 1), out);
     else
         buf_append_slice(out, all);
-    buf_close(&line);
 }
 
 static struct body_hash header_hash(const struct dkim_signature *s, struct slice header)
 {
-    struct arena a = {0};
-    struct buf b = {0};
+    AUTO_ARENA a = {};
+    AUTO_BUF b = {};
     struct dkim_fields f;
     struct slice name;
     dkim_fields_open(&f, header, &a);
@@ -116,10 +115,7 @@ static struct body_hash header_hash(const struct dkim_signature *s, struct slice
             dkim_field_canonical(field, s->header_relaxed, &b);
     }
     own_field_canonical(s, &b);
-    struct body_hash hash = body_hash_of(buf_slice(&b));
-    buf_close(&b);
-    arena_close(&a);
-    return hash;
+    return body_hash_of(buf_slice(&b));
 }
 
 enum dkim_result dkim_check(const struct dkim_signature *s, struct slice header, const uint8_t body_hash[SIGN_HASH],
@@ -150,12 +146,11 @@ enum dkim_result dkim_check(const struct dkim_signature *s, struct slice header,
 
 bool dkim_is_signed(struct slice header)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct dkim_signature s[DKIM_SIGNATURES_MAX];
     bool found = false;
     for (unsigned n = dkim_read(header, &a, s); n > 0 && !found; n--)
         found = s[n - 1].broken == DKIM_PASS;
-    arena_close(&a);
     return found;
 }
 
@@ -163,7 +158,7 @@ bool dkim_signatures_survive(struct slice header, struct slice changed)
 {
     if (slice_eq(header, changed))
         return true;
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct dkim_signature before[DKIM_SIGNATURES_MAX], after[DKIM_SIGNATURES_MAX];
     unsigned n = dkim_read(header, &a, before);
     bool same = dkim_read(changed, &a, after) == n;
@@ -173,6 +168,5 @@ bool dkim_signatures_survive(struct slice header, struct slice changed)
         same = after[i].broken == DKIM_PASS &&
                memcmp(header_hash(&before[i], header).b, header_hash(&after[i], changed).b, SIGN_HASH) == 0;
     }
-    arena_close(&a);
     return same;
 }

@@ -1,4 +1,5 @@
 /* What a DKIM-Signature says (RFC 6376 3.5, 6.1.1). */
+#include "base/arena_take.h"
 #include "protocol/dkim/internal.h"
 #include "protocol/dkim/tags.h"
 
@@ -21,18 +22,15 @@ static struct slice packed(struct slice value, struct arena *a)
 {
     struct buf b = {0};
     dkim_value_pack(value, &b);
-    struct slice out = arena_copy(a, buf_slice(&b));
-    buf_close(&b);
-    return out;
+    return arena_take(a, &b);
 }
 
 static struct slice base64_value_of(struct slice value, struct arena *a)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     struct slice out = {NULL, 0};
     if (base64_decode(packed(value, a), SIGNATURE_MAX, &b) == 0)
         out = arena_copy(a, buf_slice(&b));
-    buf_close(&b);
     return out;
 }
 

@@ -64,7 +64,7 @@ static void fields_sign(struct slice header, struct arena *a, struct buf *canoni
 
 static void base64_put(struct buf *out, size_t *column, struct slice in)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     base64_encode(in, &text);
     for (struct slice left = buf_slice(&text); left.n > 0;) {
         size_t room = *column < LINE ? LINE - *column : 0;
@@ -72,12 +72,11 @@ static void base64_put(struct buf *out, size_t *column, struct slice in)
         word(out, column, "", part);
         left = slice_from(left, part.n);
     }
-    buf_close(&text);
 }
 
 void dkim_sign(const struct dkim_signer *s, struct slice header, const uint8_t body_hash[SIGN_HASH], struct buf *out)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct buf field = {0}, canonical = {0}, signature = {0};
     char time[40];
     size_t column = strlen("DKIM-Signature: ");
@@ -107,5 +106,4 @@ void dkim_sign(const struct dkim_signer *s, struct slice header, const uint8_t b
     buf_close(&field);
     buf_close(&canonical);
     buf_close(&signature);
-    arena_close(&a);
 }

@@ -26,12 +26,7 @@ static struct slice trim(struct slice s)
 
 static bool name_good(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++) {
-        uint8_t c = s.p[i], letter = c | 0x20;
-        if (!(letter >= 'a' && letter <= 'z') && !(i > 0 && ((c >= '0' && c <= '9') || c == '_')))
-            return false;
-    }
-    return s.n > 0;
+    return s.n > 0 && ascii_is_letter(s.p[0]) && slice_is_alnum(s, "_");
 }
 
 int dkim_tag_next(struct slice list, size_t *at, struct dkim_tag *tag_r)

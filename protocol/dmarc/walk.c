@@ -1,7 +1,8 @@
 /* The walk up the names of a domain, and what it finds (RFC 9989 4.10). */
 #include "protocol/dmarc/dmarc.h"
 
-#include <ctype.h>
+#include "base/domain_part.h"
+
 #include <stdio.h>
 
 enum { LABELS_LONG = 7 /* of a name with more than eight, the ones that are looked at after itself */ };
@@ -14,10 +15,7 @@ static size_t parent(const struct dmarc_walk *w, size_t at)
 
 static unsigned labels(const char *name)
 {
-    unsigned n = *name != 0;
-    for (; *name; name++)
-        n += *name == '.';
-    return n;
+    return (*name != 0) + (unsigned)slice_count(slice_str(name), '.');
 }
 
 void dmarc_walk_begin(struct dmarc_walk *w, struct slice domain)
@@ -27,8 +25,7 @@ void dmarc_walk_begin(struct dmarc_walk *w, struct slice domain)
         domain.n--;
     if (domain.n > DMARC_NAME_MAX)
         domain.n = 0;
-    for (size_t i = 0; i < domain.n; i++)
-        w->domain[i] = (char)tolower(domain.p[i]);
+    slice_lower(w->domain, domain);
     w->over = domain.n == 0 || slice_find(domain, 0) < domain.n;
 }
 
@@ -96,7 +93,7 @@ const struct dmarc_record *dmarc_policy(const struct dmarc_walk *w, const char *
 
 bool dmarc_is_below(struct slice n, struct slice o)
 {
-    return slice_ieq(n, o) || (n.n > o.n && n.p[n.n - o.n - 1] == '.' && slice_ieq(slice_from(n, n.n - o.n), o));
+    return domain_is_within(n, o);
 }
 
 enum dmarc_wish dmarc_wish_sampled(const struct dmarc_record *r, bool own, bool exists, unsigned draw)

@@ -15,11 +15,9 @@ enum { PORTION = 64 << 10 };
 
 uint64_t fts_mark_of(int version)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     buf_printf(&b, "merlion fts %d %s %s", version, utf8proc_version(), gnu_get_libc_version());
-    uint64_t mark = checksum64(buf_slice(&b));
-    buf_close(&b);
-    return mark;
+    return checksum64(buf_slice(&b));
 }
 
 uint64_t fts_mark(void)
@@ -83,7 +81,7 @@ static void draft_add(struct draft *d, enum fts_field field, struct slice text)
 static void hidden_reduce(struct buf *text, struct fts_noise *noise)
 {
     struct fts_vocabulary words = {0};
-    struct buf rest = {0};
+    AUTO_BUF rest = {};
     struct fts_token token;
 
     fts_noise_extract(noise, buf_slice(text), &rest);
@@ -92,7 +90,6 @@ static void hidden_reduce(struct buf *text, struct fts_noise *noise)
     buf_truncate(text, 0);
     buf_append_slice(text, buf_slice(&words.packed));
     fts_vocabulary_close(&words);
-    buf_close(&rest);
 }
 
 static void draft_finish(struct draft *d, struct buf *out)
@@ -125,14 +122,13 @@ static void draft_finish(struct draft *d, struct buf *out)
 static void envelope_add(struct draft *d, struct slice summary)
 {
     static const enum mime_field sources[] = {MIME_FROM, MIME_TO, MIME_CC, MIME_BCC, MIME_SUBJECT};
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     for (enum fts_field field = FTS_FIELD_FROM; field <= FTS_FIELD_SUBJECT; field++) {
         mime_summary_field(summary, sources[field], &text);
         draft_add(d, field, buf_slice(&text));
         buf_clear(&text);
     }
-    buf_close(&text);
 }
 
 static struct text_match *header_field(void *arg, struct slice name)

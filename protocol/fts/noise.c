@@ -134,7 +134,7 @@ void fts_noise_finish(struct fts_noise *n, bool is_header, struct buf *out)
 bool fts_probe_make(struct slice term, struct slice word, bool with_header, struct fts_probe *probe_r)
 {
     size_t from = (size_t)(word.p - term.p), to = from + word.n;
-    struct buf bits = {0};
+    AUTO_BUF bits = {};
 
     if (word.n < RUN_MIN && from > 0 && to < term.n && symbols[term.p[from - 1]] == EDGE && symbols[term.p[to]] == EDGE)
         return false;
@@ -145,7 +145,6 @@ bool fts_probe_make(struct slice term, struct slice word, bool with_header, stru
         probe_r->bits[i] = bit_at(bits.base, i * total / probe_r->n);
     if (!with_header)
         probe_r->bits[probe_r->n++] = NOT_HEADER_BIT;
-    buf_close(&bits);
     return true;
 }
 

@@ -44,11 +44,9 @@ struct slice http_field_find(struct slice fields, const char *name)
 struct slice http_cookie_find(struct slice cookies, const char *name)
 {
     while (cookies.n) {
-        struct slice pair = slice_first(cookies, slice_find(cookies, ';'));
-        size_t equals = slice_find(pair, '=');
-        if (slice_eq(slice_trim(slice_first(pair, equals)), slice_str(name)))
-            return slice_trim(slice_from(pair, equals + 1));
-        cookies = slice_from(cookies, pair.n + 1);
+        struct slice value = split_next(&cookies, ';');
+        if (slice_eq(slice_trim(split_next(&value, '=')), slice_str(name)))
+            return slice_trim(value);
     }
     return (struct slice){0};
 }
@@ -166,18 +164,15 @@ static int version_check(struct slice head)
 /* For a method that llhttp does not know. */
 static int method_refusal(struct slice head)
 {
-    size_t n = 0;
-    while (n < head.n && head.p[n] > ' ' && head.p[n] < 127 && !strchr("\"(),/:;<=>?@[\\]{}", head.p[n]))
-        n++;
+    size_t n = slice_span_visible(head, "\"(),/:;<=>?@[\\]{}");
     return n > 0 && n < head.n && head.p[n] == ' ' ? 405 : 400;
 }
 
 /* RFC 9112 3.2: origin form or absolute form. */
 static bool target_split(struct slice target, struct http_request *r)
 {
-    for (size_t i = 0; i < target.n; i++)
-        if (target.p[i] <= ' ' || target.p[i] >= 127)
-            return false;
+    if (!slice_is_visible(target, ""))
+        return false;
     if (slice_istarts(target, SLICE_LITERAL("http://")) || slice_istarts(target, SLICE_LITERAL("https://"))) {
         target = slice_from(target, slice_find(target, '/') + 2);
         target = slice_from(target, slice_find(target, '/'));
@@ -303,8 +298,7 @@ void http_parser_free(struct http_parser **p)
 {
     if (*p)
         http_parser_reset(*p);
-    mem_free(*p);
-    *p = NULL;
+    mem_free(PTR_TAKE(*p));
 }
 
 bool http_accepts_gzip(struct slice value)

@@ -70,8 +70,7 @@ static void handler_abort(struct http_handler *h)
 /* Closes the connection without completing the response. */
 static void cut(struct http_session *s)
 {
-    struct http_handler *h = s->active;
-    s->active = NULL;
+    struct http_handler *h = PTR_TAKE(s->active);
     move(s, STATE_CLOSING);
     handler_abort(h);
     wake(s);
@@ -131,7 +130,7 @@ void http_refuse(struct http_session *s, int status, const char *detail)
 {
     struct http_response r = {.status = status, .content_type = HTTP_TEXT_PLAIN};
     const char *reason = http_reason(status);
-    struct buf body = {0};
+    AUTO_BUF body = {};
     if (status == 405)
         r.fields = SLICE_LITERAL("Allow: GET, HEAD\r\n");
     else if (status == 429 || status == 503)
@@ -145,7 +144,6 @@ void http_refuse(struct http_session *s, int status, const char *detail)
     }
     s->is_last = true;
     http_respond(s, &r, buf_slice(&body));
-    buf_close(&body);
 }
 
 /* The session's own refusal, of which the handler must hear. */

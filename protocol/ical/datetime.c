@@ -58,9 +58,7 @@ struct slice ical_time_text(int64_t s, enum ical_time_form form, char text_r[ICA
 static int64_t unit_take(struct slice *text, const char *unit)
 {
     uint64_t value;
-    size_t n = 0;
-    while (n < text->n && text->p[n] >= '0' && text->p[n] <= '9')
-        n++;
+    size_t n = slice_span(*text, ASCII_DIGITS);
     struct slice rest = slice_from(*text, n);
     if (!take(&rest, unit) || slice_u64(slice_first(*text, n), ICAL_TIME_MAX, &value))
         return 0;

@@ -27,7 +27,7 @@ static void properties_copy(const struct ical_node *from, struct ical_node *to)
 
 void ical_redact(const struct ical_node *original, struct buf *out)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct ical_node *calendar = ical_new(&arena, "VCALENDAR");
     properties_copy(original, calendar);
     ICAL_EACH_COMPONENT(zone, original, "VTIMEZONE") {
@@ -40,7 +40,6 @@ void ical_redact(const struct ical_node *original, struct buf *out)
             ical_add(copy, "SUMMARY", SLICE_LITERAL("Busy"));
     }
     ical_write(calendar, out);
-    arena_close(&arena);
 }
 
 void ical_redact_people(struct ical_node *calendar, struct buf *out)

@@ -21,7 +21,7 @@ static void folded_write(struct slice line, struct buf *out)
 
 static void line_write(const struct ical_node *node, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
     if (node->raw.n > 0) {
         buf_append_slice(out, node->raw);
         if (node->raw.p[node->raw.n - 1] != '\n' && node->value.n + node->name.n > 0)
@@ -35,7 +35,6 @@ static void line_write(const struct ical_node *node, struct buf *out)
     buf_append_byte(&line, ':');
     buf_append_slice(&line, node->value);
     folded_write(buf_slice(&line), out);
-    buf_close(&line);
 }
 
 void ical_write(const struct ical_node *node, struct buf *out)

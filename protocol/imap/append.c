@@ -114,7 +114,7 @@ static void append_answer(struct imap *im)
 {
     const struct append *p = im->data;
     const struct imap_write *w = p->write;
-    struct buf code = {0};
+    AUTO_BUF code = {};
     buf_append_str(&code, "OK ");
     if (p->readable) {
         buf_printf(&code, "[APPENDUID %u ", w->w.uidvalidity);
@@ -128,7 +128,6 @@ static void append_answer(struct imap *im)
     } else {
         imap_finish(im, "%.*sAPPEND completed", (int)buf_len(&code), (const char *)buf_slice(&code).p);
     }
-    buf_close(&code);
 }
 
 static void append_done(struct imap *im, struct imap_write *w)

@@ -95,10 +95,9 @@ static void auth_done(struct backend_op *op)
     memcpy(im->s.user, r->auth.address, sizeof im->s.user);
     log_event(account_log_level(im->account, LOG_INFO), "login", LOG_S("session", im->s.peer.id),
               LOG_S("client", im->s.peer.address), LOG_S("user", im->s.user));
-    struct buf text = {0};
+    AUTO_BUF text = {};
     imap_capability_write(im, &text);
     imap_finish(im, "OK [%.*s] Logged in", (int)buf_len(&text), (const char *)buf_slice(&text).p);
-    buf_close(&text);
 }
 
 static void auth_start(struct imap *im, struct slice user, struct slice password)

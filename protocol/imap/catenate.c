@@ -54,8 +54,7 @@ static bool bad_url(struct imap *im, struct catenate *c)
     buf_append_str(&text, "NO [BADURL ");
     percent_encode(c->url->text, PERCENT_UNRESERVED "!\"#$%&'()*+,/:;<=>?@[^`{|}", &text);
     buf_append_str(&text, "] Message or part not found");
-    const char *refusal = arena_str(&im->arena, buf_slice(&text));
-    buf_close(&text);
+    const char *refusal = arena_take_str(&im->arena, &text);
     return end(im, c, refusal);
 }
 

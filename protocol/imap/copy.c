@@ -68,14 +68,13 @@ static void copy_done(struct imap *im, struct imap_write *w)
                                              : "NO [EXPUNGEISSUED] All of the requested messages have been expunged");
         return;
     }
-    struct buf code = {0};
+    AUTO_BUF code = {};
     im->expunged = w->w.move;
     if (w->w.move)
         moved_tell(im, w);
     else if (c->readable)
         copyuid_write(&code, &w->w);
     imap_finish(im, "OK %.*s%s completed", (int)buf_len(&code), (const char *)buf_slice(&code).p, im->command->name);
-    buf_close(&code);
 }
 
 static void none_found(struct imap *im)

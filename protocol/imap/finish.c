@@ -4,7 +4,6 @@
 #include "protocol/request_outcome.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 
 void imap_command_clear(struct imap *im)
 {
@@ -163,14 +162,9 @@ void imap_end(struct imap *im, const char *text)
 
 void imap_finish(struct imap *im, const char *format, ...)
 {
-    va_list ap, again;
+    va_list ap;
     va_start(ap, format);
-    va_copy(again, ap);
-    int n = vsnprintf(NULL, 0, format, ap);
-    ENSURE(n >= 0);
-    char *text = arena_alloc(&im->arena, (size_t)n + 1);
-    vsnprintf(text, (size_t)n + 1, format, again);
-    va_end(again);
+    char *text = arena_vprintf(&im->arena, format, ap);
     va_end(ap);
     imap_end(im, text);
 }

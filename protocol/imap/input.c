@@ -184,8 +184,7 @@ bool imap_input_literal_refuse(struct imap_input *in, const char *why)
 
 static void bodies_free(struct imap_input *in)
 {
-    mem_free(in->bodies);
-    in->bodies = NULL;
+    mem_free(PTR_TAKE(in->bodies));
     in->body_n = 0;
 }
 

@@ -56,14 +56,12 @@ int imap_layout_read(struct imap *im, bool utf8, struct slice in, struct slice *
 
 void imap_path_write(struct imap *im, struct slice path)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     imap_write_name(&im->s.out, im->utf8, im->inbox_prefix ? slice_make(separators_swap(&a, path), path.n) : path);
-    arena_close(&a);
 }
 
 void imap_layout_write(struct imap *im, struct slice name)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     imap_path_write(im, im->inbox_prefix ? imap_path_of(&a, name) : name);
-    arena_close(&a);
 }

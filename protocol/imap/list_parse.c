@@ -58,14 +58,13 @@ static bool take_pattern(struct imap *im, struct imap_args *a, struct list *l)
         return false;
     if (l->n == LIST_PATTERNS_MAX)
         return imap_args_over(a, LIST_PATTERNS_MAX, "patterns");
-    struct buf whole = {0};
+    AUTO_BUF whole = {};
     buf_append_slice(&whole, l->reference);
     buf_append_slice(&whole, pattern_read(im, in));
     if (buf_len(&whole) > 2 * IMAP_NAME_MAX)
         imap_args_over(a, 2 * IMAP_NAME_MAX, "bytes in a pattern");
     else
         l->patterns[l->n++] = imap_path_from_wire(im, buf_slice(&whole));
-    buf_close(&whole);
     return a->error == NULL;
 }
 

@@ -1,7 +1,6 @@
 #include "protocol/imap/notify.h"
 
 #include "protocol/imap/fetch.h"
-#include "protocol/imap/push.h"
 #include "protocol/imap/status.h"
 
 struct notify_command {
@@ -185,8 +184,7 @@ static void unlisten(struct imap *im)
     struct notify *n = im->notify;
     for (size_t i = 0; i < n->listener_n; i++)
         im->s.backend->mailbox->unlisten(im->s.backend, &n->listeners[i]);
-    mem_free(n->listeners);
-    n->listeners = NULL;
+    mem_free(PTR_TAKE(n->listeners));
     n->listener_n = 0;
 }
 
@@ -337,12 +335,11 @@ static void cleanup(struct imap *im)
 
 static void bad_event(struct imap *im)
 {
-    struct buf names = {0};
+    AUTO_BUF names = {};
     for (unsigned i = 0; i < EVENTS; i++)
         buf_printf(&names, "%s%s", i > 0 ? " " : "", event_names[i].name);
     imap_finish(im, "NO [BADEVENT (%.*s)] Unsupported NOTIFY event", (int)buf_len(&names),
                 (const char *)buf_slice(&names).p);
-    buf_close(&names);
 }
 
 void imap_notify_run(struct imap *im)

@@ -103,8 +103,7 @@ void notify_waiting_close(struct notify *n)
 {
     while (n->news != NULL)
         notify_news_drop(n, &n->news);
-    mem_free(n->changes);
-    n->changes = NULL;
+    mem_free(PTR_TAKE(n->changes));
     n->change_n = n->change_cap = 0;
 }
 

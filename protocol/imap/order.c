@@ -1,5 +1,6 @@
 /* In its bytes: the number of ranges, the ranges, what was made. */
 #include "protocol/imap/order.h"
+
 #include "protocol/backend_mailbox.h"
 
 static void lay_out(struct order *o, struct bytes *b)

@@ -1,7 +1,5 @@
 #include "protocol/imap/push.h"
 
-#include "protocol/imap/fetch.h"
-
 enum { FETCH_PORTION = 256 }; /* new messages; then the client has its turn */
 
 static void no_run(struct imap *im)
@@ -130,8 +128,7 @@ void imap_push_ended(struct imap *im)
         imap_push_searches(im);
         return;
     }
-    im->command = im->under;
-    im->under = NULL;
+    im->command = PTR_TAKE(im->under);
     im->watching = im->command != NULL;
     im->s.blocked = false;
     if (im->draining)

@@ -98,8 +98,7 @@ static struct search_batch *batch_unused(struct search_run *r)
 
 static void batch_start(struct search_run *r)
 {
-    struct search_batch *b = r->filling;
-    r->filling = NULL;
+    struct search_batch *b = PTR_TAKE(r->filling);
     if (b == NULL)
         return;
     b->under_way = true;

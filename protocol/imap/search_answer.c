@@ -54,8 +54,7 @@ static bool numbers_write(struct imap *im, bool plain)
 void search_sorted_free(struct imap *im)
 {
     struct search_answer *r = im->data;
-    mem_free(r->sorted);
-    r->sorted = NULL;
+    mem_free(PTR_TAKE(r->sorted));
     im->s.backend->mailbox->memory_end(&r->memory);
 }
 

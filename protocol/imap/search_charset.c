@@ -19,7 +19,7 @@ static bool latin1_decode(struct slice text, struct buf *out)
 
 bool search_charset_convert(struct charset *charset, struct arena *a, struct slice *text)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     bool converted = true;
     if (text->n == 0 || ((charset == NULL || charset->is_utf8) && utf8_valid(*text)))
         return true;
@@ -33,6 +33,5 @@ bool search_charset_convert(struct charset *charset, struct arena *a, struct sli
     }
     if (converted)
         *text = arena_copy(a, buf_slice(&out));
-    buf_close(&out);
     return converted;
 }

@@ -44,7 +44,7 @@ static bool may_name_domain(const struct search_key *k)
 /* Mail mostly has A-labels where users see and type U-labels. A key with such a domain becomes an OR of both spellings. */
 static void spellings_add(struct search *s, struct arena *a)
 {
-    struct buf other = {0};
+    AUTO_BUF other = {};
     for (struct search_key **at = &s->texts; *at != NULL; at = &(*at)->text_next) {
         struct search_key *k = *at;
         if (!may_name_domain(k) || (s->exact_a_labels && idn_is_ascii(k->text)) || !idn_respell(k->text, &other))
@@ -59,7 +59,6 @@ static void spellings_add(struct search *s, struct arena *a)
         at = &both[0].text_next;
         s->keys++;
     }
-    buf_close(&other);
 }
 
 void search_groups_make(struct search *s, struct arena *a)
@@ -115,8 +114,7 @@ void search_look_close(struct search_look *l)
         text_match_close(&l->found[i].match);
         buf_close(&l->found[i].text);
     }
-    mem_free(l->found);
-    l->found = NULL;
+    mem_free(PTR_TAKE(l->found));
 }
 
 static struct search_found *found_begin(struct search_look *l, const struct search_group *g)

@@ -14,7 +14,7 @@ struct select {
 /* Keeps what the client wrote when the name is another one; a "/" at the end says nothing of it. */
 static void said_keep(struct imap *im, struct slice in, struct slice name)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (im->utf8)
         buf_append_slice(&text, in);
     else
@@ -22,7 +22,6 @@ static void said_keep(struct imap *im, struct slice in, struct slice name)
     im->said = (struct slice){NULL, 0};
     if (!slice_eq(buf_slice(&text), name))
         im->said = arena_copy(&im->arena, buf_slice(&text));
-    buf_close(&text);
 }
 
 void imap_mailbox_tell(struct imap *im, const struct mailbox_info *info)

@@ -117,7 +117,7 @@ static void result_take(struct sort_pick *p, uint32_t uid, struct buf *window)
 
 bool sort_pick_step(struct sort_pick *p)
 {
-    struct buf window = {0};
+    AUTO_BUF window = {};
     ends_find(p);
     if (!p->ends_known)
         return true;
@@ -131,12 +131,10 @@ bool sort_pick_step(struct sort_pick *p)
             result_take(p, uid, &window);
     }
     uid_set_add_many(&p->g->answer->window, (void *)window.base, buf_len(&window) / sizeof(struct uid_range));
-    buf_close(&window);
     return p->left > 0;
 }
 
 void sort_pick_close(struct sort_pick *p)
 {
-    mem_free(p->before);
-    p->before = NULL;
+    mem_free(PTR_TAKE(p->before));
 }

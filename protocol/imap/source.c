@@ -30,9 +30,8 @@ struct source *imap_sources_take(struct imap *im, struct imap_args *a)
 
 static bool is_under(struct slice name, struct slice top, bool one)
 {
-    if (!slice_eq(slice_first(name, top.n), top) || (name.n > top.n && name.p[top.n] != '/'))
-        return false;
-    return !one || name.n == top.n || slice_find(slice_from(name, top.n + 1), '/') == name.n - top.n - 1;
+    return slice_is_within(name, top) &&
+           (!one || name.n == top.n || slice_find(slice_from(name, top.n + 1), '/') == name.n - top.n - 1);
 }
 
 bool imap_source_means(const struct source *s, const struct mailbox_info *m, bool own)

@@ -1,6 +1,8 @@
 /* Look-ahead for pipelined STOREs (RFC 9051 5.5): which of them may be written concurrently. On the session's thread. */
 #include "protocol/imap/store.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 static bool sets_overlap(const struct uid_set *a, const struct uid_set *b)
@@ -96,18 +98,13 @@ struct imap_store_batch *imap_store_batch_gather(struct imap *im, struct imap_st
     return NULL;
 }
 
-static int modseq_order(const void *a, const void *b)
-{
-    return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
-}
-
 bool imap_store_batch_written(struct imap_store_batch *b, const struct imap_store *s)
 {
     if (s->write.w.op.status == 0 && buf_len(&s->modseqs) > 0) {
         for (size_t i = 0; i < s->uids.n; i++)
             uid_set_add(&b->uids, s->uids.ranges[i].first, s->uids.ranges[i].last);
         buf_append_slice(&b->modseqs, buf_slice(&s->modseqs));
-        qsort(b->modseqs.base, buf_len(&b->modseqs) / 8, 8, modseq_order);
+        qsort(b->modseqs.base, buf_len(&b->modseqs) / 8, 8, order_le64);
     }
     buf_append_slice(&b->overwritten, buf_slice(&s->overwritten));
     return --b->writing == 0;
@@ -123,6 +120,5 @@ void imap_store_batch_free(struct imap_store_batch **b)
     buf_close(&(*b)->modseqs);
     buf_close(&(*b)->overwritten);
     arena_close(&(*b)->arena);
-    mem_free(*b);
-    *b = NULL;
+    mem_free(PTR_TAKE(*b));
 }

@@ -8,7 +8,7 @@
 
 int imap_pattern_read(struct arena *a, bool utf8, struct slice in, struct slice *pattern_r)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     int status = in.n > 4 * IMAP_NAME_MAX ? ERR_INVALID : 0;
     if (status == 0 && utf8 && !utf8_valid(in))
         status = ERR_INVALID;
@@ -29,7 +29,6 @@ int imap_pattern_read(struct arena *a, bool utf8, struct slice in, struct slice 
             *pattern_r = arena_copy(a, slice_make(nfc, (size_t)n));
     }
     free(nfc); /* utf8proc's own malloc */
-    buf_close(&b);
     return status;
 }
 
@@ -63,10 +62,9 @@ void imap_write_name(struct buf *out, bool utf8, struct slice name)
         imap_write_string(out, true, name);
         return;
     }
-    struct buf b = {0};
+    AUTO_BUF b = {};
     imap_utf7_encode(name, &b);
     imap_write_string(out, false, buf_slice(&b));
-    buf_close(&b);
 }
 
 void imap_write_set(struct buf *out, const struct uid_set *s)

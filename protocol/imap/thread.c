@@ -30,7 +30,7 @@ static bool by_references(const struct search_answer *a)
 static void each(struct gather *g, uint32_t number, const struct message_info *m, struct slice summary)
 {
     struct tree_mail mail = {.number = number, .sent_ms = sort_sent_ms(m, summary)};
-    struct buf subject = {0};
+    AUTO_BUF subject = {};
     mail.reply = mime_order_text(summary, MIME_ORDER_SUBJECT, &subject);
     if (buf_len(&subject) > 0)
         mail.subject = checksum64(buf_slice(&subject)) | 1;
@@ -38,7 +38,6 @@ static void each(struct gather *g, uint32_t number, const struct message_info *m
         mime_summary_ids(summary, &mail.ids);
     of(g)->read++;
     tree_add(&of(g)->tree, &mail);
-    buf_close(&subject);
 }
 
 static bool are_same(const struct uid_set *a, const struct uid_set *b)

@@ -46,14 +46,11 @@ void imap_utf7_encode(struct slice s, struct buf *out)
 {
     struct bits b = {0};
     bool shifted = false;
-    for (size_t i = 0; i < s.n;) {
+    while (s.n > 0) {
         int32_t c;
-        int n = utf8_step(s.p + i, s.n - i, &c);
-        if (n <= 0) {
+        utf8_take(&s, &c);
+        if (c < 0)
             c = 0xfffd;
-            n = 1;
-        }
-        i += (size_t)n;
         if (c >= ' ' && c < 127) {
             if (shifted)
                 shift_end(&b, out);

@@ -16,7 +16,7 @@ struct ical_node *card_new(struct arena *a)
 struct ical_node *card_add(struct ical_node *card, const char *name, const char *types, const struct slice *parts,
                            size_t n)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     if (strcmp(name, "ORG") == 0 && parts[n - 1].n == 0 && n > 1)
         n--;
     for (size_t i = 0; i < n; i++) {
@@ -29,13 +29,12 @@ struct ical_node *card_add(struct ical_node *card, const char *name, const char 
     struct ical_node *p = buf_len(&value) >= n ? ical_add(card, name, buf_slice(&value)) : NULL;
     for (struct slice rest = slice_str(types); p && rest.n;)
         ical_param_add(p, "TYPE", ical_split(&rest, ','));
-    buf_close(&value);
     return p;
 }
 
 bool card_photo_set(struct ical_node *card, struct slice image)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (image.n > PHOTO_MAX)
         return false;
     base64_encode(image, &text);
@@ -43,7 +42,6 @@ bool card_photo_set(struct ical_node *card, struct slice image)
     struct ical_node *p = ical_add(card, "PHOTO", buf_slice(&text));
     ical_param_add(p, "ENCODING", SLICE_LITERAL("b"));
     ical_param_add(p, "TYPE", slice_str(slice_istarts(image, SLICE_LITERAL("\x89PNG")) ? "PNG" : "JPEG"));
-    buf_close(&text);
     return true;
 }
 
@@ -61,7 +59,7 @@ void card_names_complete(struct ical_node *card)
 {
     static const unsigned order[] = {3, 1, 2, 0, 4};
     static const char *const others[] = {"ORG", "NICKNAME", "EMAIL", "TEL"};
-    struct buf name = {0};
+    AUTO_BUF name = {};
     if (!ical_property(card, "N") && ical_value_is(card, "VERSION", "3.0"))
         ical_add(card, "N", SLICE_LITERAL(";;;;"));
     if (ical_value(card, "FN").n)
@@ -74,7 +72,6 @@ void card_names_complete(struct ical_node *card)
     for (size_t i = 0; i < sizeof others / sizeof others[0] && buf_len(&name) == 0; i++)
         buf_append_slice(&name, card_part(ical_property(card, others[i]), 0));
     ical_set_text(card, "FN", buf_slice(&name));
-    buf_close(&name);
 }
 
 /* A name with an email address identifies a person in a later export of the same format. A name alone does not. */

@@ -1,6 +1,7 @@
 /* Cuts a file into components, and repairs their encoding. */
 #include "protocol/interchange/internal.h"
 
+#include "base/arena_take.h"
 #include "base/hash.h"
 #include "base/utf8.h"
 #include "protocol/ical/repair.h"
@@ -106,8 +107,7 @@ bool chunk_next(struct csv_cursor *at, struct arena *a, struct chunk *chunk_r)
         while (at->rest.n && at->rest.p[0] == ' ')
             line_append(line_take(at), &text);
     }
-    chunk_r->text = arena_copy(a, buf_slice(&text));
-    buf_close(&text);
+    chunk_r->text = arena_take(a, &text);
     return true;
 }
 
@@ -169,8 +169,7 @@ bool text_recode(struct interchange_reader *r, struct arena *a, struct slice cha
     charset_feed(&c, *text, &out);
     charset_end(&c, &out);
     charset_close(&c);
-    *text = arena_copy(a, buf_slice(&out));
-    buf_close(&out);
+    *text = arena_take(a, &out);
     return true;
 }
 
@@ -191,10 +190,7 @@ bool lines_recode(struct interchange_reader *r, struct arena *a, struct slice *t
 
 static uint64_t mix(uint64_t sum, struct slice text)
 {
-    uint8_t both[16];
-    put_le64(both, sum);
-    put_le64(both + 8, checksum64(text));
-    return checksum64(slice_make(both, sizeof both));
+    return checksum64_pair(sum, checksum64(text));
 }
 
 uint64_t component_digest(const struct ical_node *component)
@@ -210,10 +206,8 @@ uint64_t component_digest(const struct ical_node *component)
 
 uint64_t interchange_digest(struct slice text)
 {
-    struct arena a = {0};
-    const uint64_t digest = component_digest(ical_parse(&a, text));
-    arena_close(&a);
-    return digest;
+    AUTO_ARENA a = {};
+    return component_digest(ical_parse(&a, text));
 }
 
 struct slice uid_make(struct arena *a, uint64_t digest)

@@ -1,6 +1,5 @@
 /* Converts the rows of a contact CSV to vCards. What has no property goes into the note, so that nothing is lost. */
 #include "base/civil.h"
-#include "protocol/ical/datetime.h"
 #include "protocol/interchange/card.h"
 #include "protocol/interchange/columns.h"
 #include "protocol/interchange/internal.h"

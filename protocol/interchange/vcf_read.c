@@ -36,7 +36,7 @@ static void text_write(const struct ical_node *p, struct slice text, struct buf 
 
 static bool value_write(struct interchange_reader *r, const struct ical_node *p, struct buf *out)
 {
-    struct buf bytes = {0};
+    AUTO_BUF bytes = {};
     struct transfer t = {.kind = ical_param_is(p, "ENCODING", "QUOTED-PRINTABLE") ? TRANSFER_QUOTED_PRINTABLE
                                                                                   : TRANSFER_PLAIN};
     transfer_feed(&t, p->next && ical_is(p->next, "VCARD") ? p->next->raw : p->value, &bytes);
@@ -45,7 +45,6 @@ static bool value_write(struct interchange_reader *r, const struct ical_node *p,
     const bool is_known = text_recode(r, p->arena, ical_param(p, "CHARSET"), &text);
     text_write(p, text, out);
     transfer_close(&t);
-    buf_close(&bytes);
     return is_known;
 }
 
@@ -124,7 +123,7 @@ static void card_take(struct card_file *f, struct arena *a, struct chunk *chunk)
 void interchange_vcf_read(struct interchange_reader *r, struct slice text)
 {
     struct card_file f = {.reader = r, .format = "vcf"};
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct chunk chunk;
     unsigned n = 0;
     for (struct csv_cursor at = {text, 1}; n < 2 && chunk_next(&at, &a, &chunk); arena_reset(&a))
@@ -134,5 +133,4 @@ void interchange_vcf_read(struct interchange_reader *r, struct slice text)
         if (chunk.name.n)
             card_take(&f, &a, &chunk);
     number_map_close(&f.seen);
-    arena_close(&a);
 }

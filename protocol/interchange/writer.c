@@ -20,7 +20,7 @@ static unsigned dialect(const struct interchange_writer *w)
 
 void interchange_write_begin(struct interchange_writer *w, struct slice name, struct slice color, struct buf *out)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     if (dialect(w))
         contact_header_write(dialect(w), out);
     if (w->format != WRITE_ICS)
@@ -31,7 +31,6 @@ void interchange_write_begin(struct interchange_writer *w, struct slice name, st
         ical_write(ical_add_text(calendar, "X-WR-CALNAME", name), out);
     if (color.n)
         ical_write(ical_add_text(calendar, "X-APPLE-CALENDAR-COLOR", color), out);
-    arena_close(&a);
 }
 
 static void lines_write(const struct ical_node *component, struct buf *out)
@@ -71,7 +70,7 @@ static void zone_write(struct interchange_writer *w, struct ical_node *zone, str
 
 void interchange_write_item(struct interchange_writer *w, struct slice text, struct buf *out)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     const struct ical_node *top = ical_component(ical_parse(&a, text), NULL);
     const bool is_group =
         ical_value_is(top, "KIND", "group") || ical_value_is(top, "X-ADDRESSBOOKSERVER-KIND", "group");
@@ -87,7 +86,6 @@ void interchange_write_item(struct interchange_writer *w, struct slice text, str
         ICAL_EACH_ENTRY(entry, top)
             lines_write(entry, out);
     }
-    arena_close(&a);
 }
 
 void interchange_write_end(struct interchange_writer *w, struct buf *out)
@@ -106,7 +104,7 @@ size_t interchange_write_page(struct interchange_writer *w, const json_t *page, 
     if (json_get_bool(page, "first") && !w->is_one_file)
         interchange_write_begin(w, json_get_slice(page, "name"), json_get_slice(page, "color"), out);
     for (size_t i = 0; i < json_array_size(items); i++, buf_clear(&text)) {
-        (void)base64_decode(slice_str(json_string_value(json_array_get(items, i))), SIZE_MAX, &text);
+        (void)base64_decode(json_slice_at(items, i), SIZE_MAX, &text);
         interchange_write_item(w, buf_slice(&text), out);
     }
     if (json_get_bool(page, "last") && !w->is_one_file)

@@ -3,7 +3,6 @@
 #include "base/hash.h"
 #include "protocol/ical/validate.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -34,8 +33,7 @@ static uint64_t folded_hash(struct slice text)
 {
     uint8_t lower[ADDRESS_MAX] = {0};
     text = slice_first(text, sizeof lower);
-    for (size_t i = 0; i < text.n; i++)
-        lower[i] = (uint8_t)tolower(text.p[i]);
+    slice_lower(lower, text);
     return checksum64(slice_make(lower, text.n));
 }
 
@@ -219,8 +217,7 @@ void itip_exclude(struct itip *t, struct ical_node *master, const struct ical_no
 
 static uint64_t number_of(const struct ical_node *entry, const char *name, uint64_t otherwise)
 {
-    uint64_t n;
-    return slice_u64(ical_value(entry, name), UINT32_MAX, &n) == 0 ? n : otherwise;
+    return slice_u64_or(ical_value(entry, name), UINT32_MAX, otherwise);
 }
 
 uint64_t itip_sequence(const struct ical_node *entry)

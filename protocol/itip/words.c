@@ -51,8 +51,7 @@ struct itip_meeting *itip_warning_add(struct itip *t, const struct itip_meeting 
     struct buf value = {0};
     ICAL_EACH_ENTRY(entry, top) {
         const struct ical_node *title = ical_property(entry, "SUMMARY");
-        buf_clear(&value);
-        buf_append_str(&value, warnings[language]);
+        buf_set(&value, slice_str(warnings[language]));
         if (title)
             buf_append_slice(&value, slice_from(title->value, warning_length(title)));
         ical_remove_all(entry, "SUMMARY"); /* with any second title, or parameter, that a client might prefer */

@@ -124,8 +124,7 @@ static json_t *response_take(struct jmap_call *c, json_t *id)
     if (c->has_written)
         json_object_set_new(c->error, "type", json_string("serverPartialFail"));
     json_decref(c->result);
-    json_decref(c->implicit);
-    c->implicit = NULL;
+    json_decref(PTR_TAKE(c->implicit));
     return json_pack("[s, o, O]", "error", c->error, id);
 }
 

@@ -96,10 +96,7 @@ static bool has_room(struct planner *p, const json_t *value)
 /* RFC 2045 section 5.1. */
 static bool is_token(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] <= ' ' || s.p[i] > '~' || strchr("()<>@,;:\\\"/[]?=", s.p[i]))
-            return false;
-    return s.n > 0 && s.n <= TOKEN_BYTES_MAX;
+    return s.n > 0 && s.n <= TOKEN_BYTES_MAX && slice_is_visible(s, "()<>@,;:\\\"/[]?=");
 }
 
 static bool is(struct slice text, const char *name)
@@ -112,7 +109,7 @@ static bool is(struct slice text, const char *name)
 /* False: the header has that field already. */
 static bool field_claim(struct planner *p, struct slice name)
 {
-    const char *key = arena_str(&p->arena, mime_lower(&p->arena, name));
+    const char *key = arena_str(&p->arena, arena_lower(&p->arena, name));
     return !json_object_get(p->fields, key) && json_object_set_new(p->fields, key, json_true()) == 0;
 }
 
@@ -243,7 +240,7 @@ static struct mime_value type_plan(struct planner *p, const struct part *part, c
 /* The client's parameters, except for those that have a value in `own`, and then those. */
 static void type_write(const struct mime_value *type, const struct mime_value *own, struct buf *out)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_append_str(out, "Content-Type: ");
     buf_append_slice(out, type->token);
     for (const struct mime_param *m = type->params; type->n > 0 && m < type->params + type->n; m++) {
@@ -261,7 +258,6 @@ static void type_write(const struct mime_value *type, const struct mime_value *o
         if (own->params[i].value.n > 0)
             mime_param_write(own->params[i].name, own->params[i].value, out);
     buf_append_str(out, "\r\n");
-    buf_close(&text);
 }
 
 static void disposition_plan(struct planner *p, const struct part *part, struct slice name)
@@ -295,7 +291,7 @@ static void descriptions_plan(struct planner *p, const struct part *part)
 {
     json_t *cid = member(part->json, "cid"), *location = member(part->json, "location");
     const json_t *languages = member(part->json, "language");
-    struct buf list = {0};
+    AUTO_BUF list = {};
     if (cid)
         part_field_plan(p, part, "cid", "Content-ID", JMAP_FORM_MESSAGE_IDS, json_pack("[O]", cid));
     if (location)
@@ -310,7 +306,6 @@ static void descriptions_plan(struct planner *p, const struct part *part)
     }
     if (buf_len(&list) > 0)
         part_field_plan(p, part, "language", "Content-Language", JMAP_FORM_RAW, jmap_text(buf_slice(&list)));
-    buf_close(&list);
 }
 
 /* ---- parts ---- */

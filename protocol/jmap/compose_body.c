@@ -57,7 +57,7 @@ static bool encode(void *encoder, struct slice in)
 /* With CRLF for each line end (RFC 2046 section 4.1.1). */
 static bool text_encode(struct encoder *e, struct slice text)
 {
-    struct buf lines = {0};
+    AUTO_BUF lines = {};
     bool goes_on = true;
     for (size_t i = 0; i < text.n && goes_on; i++) {
         if (text.p[i] == '\n' && (i == 0 || text.p[i - 1] != '\r'))
@@ -68,7 +68,6 @@ static bool text_encode(struct encoder *e, struct slice text)
             buf_truncate(&lines, 0);
         }
     }
-    buf_close(&lines);
     return goes_on;
 }
 

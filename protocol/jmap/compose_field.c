@@ -5,17 +5,13 @@
 #include "protocol/mime/date.h"
 #include "protocol/mime/fold.h"
 #include "protocol/mime/idn.h"
-#include "protocol/mime/quote.h"
 
 /* Folding never has to split an address or an id of this length, even if each byte of the address needs a backslash. */
 enum { ADDRESS_BYTES_MAX = 400, ID_BYTES_MAX = 890 };
 
 static bool has_any(struct slice text, const char *bytes)
 {
-    for (size_t i = 0; i < text.n; i++)
-        if (text.p[i] < ' ' || text.p[i] == 0x7f || strchr(bytes, text.p[i]))
-            return true;
-    return false;
+    return slice_has_control(text) || slice_has_any(text, bytes);
 }
 
 /* ---- Raw ---- */
@@ -84,7 +80,7 @@ static bool is_domain(struct slice s)
 /* A draft may have any text for an address. What is no addr-spec is quoted, so that it cannot be read as several. */
 static void email_write(struct slice email, bool has_name, struct buf *out)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     size_t at = email.n;
     while (at > 0 && email.p[at - 1] != '@')
         at--;
@@ -93,7 +89,7 @@ static void email_write(struct slice email, bool has_name, struct buf *out)
     if (email.n == 0 || mime_is_dot_atom(local) || is_quoted_string(local))
         buf_append_slice(&text, local);
     else
-        quote_write(&text, local);
+        buf_append_quoted(&text, local);
     if (has_domain) {
         buf_append_byte(&text, '@');
         idn_ascii_write(slice_from(email, at), &text); /* U-labels would make the message need SMTPUTF8 */
@@ -101,7 +97,6 @@ static void email_write(struct slice email, bool has_name, struct buf *out)
     buf_append_str(out, has_name ? " <" : has_domain ? "" : "<");
     buf_append_slice(out, buf_slice(&text));
     buf_append_str(out, has_name || !has_domain ? ">" : "");
-    buf_close(&text);
 }
 
 /* An object with an optional name, and one other member, which is returned. */
@@ -196,7 +191,7 @@ static bool structured_write(enum jmap_form form, const json_t *value, struct bu
 
 bool jmap_field_write(struct slice name, enum jmap_form form, const json_t *value, struct buf *out)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (name.n > MIME_FIELD_NAME_MAX)
         return false;
     if (form == JMAP_FORM_RAW)
@@ -206,6 +201,5 @@ bool jmap_field_write(struct slice name, enum jmap_form form, const json_t *valu
         mime_text_field_write(name, json_slice(value), out);
     else if (is_valid)
         mime_raw_field_write(name, buf_slice(&text), out);
-    buf_close(&text);
     return is_valid;
 }

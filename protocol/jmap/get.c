@@ -80,8 +80,7 @@ void jmap_get(struct jmap_call *c)
 {
     if (!jmap_args_check(c, get_args, c->type->get_args))
         return;
-    json_t *wanted = jmap_wanted_parse(c, "properties", c->type->properties);
+    json_auto_t *wanted = jmap_wanted_parse(c, "properties", c->type->properties);
     if (wanted && (!c->type->get_check || c->type->get_check(c, wanted)))
         records_get(c, wanted);
-    json_decref(wanted);
 }

@@ -3,7 +3,6 @@
 
 #include "base/utf8.h"
 #include "protocol/mime/date.h"
-#include "protocol/mime/quote.h"
 #include "protocol/mime/summary.h"
 #include "protocol/mime/text.h"
 #include "protocol/mime/words.h"
@@ -68,9 +67,8 @@ bool jmap_header_name_parse(const char *property, struct jmap_header_name *name_
     if (strncmp(property, prefix, sizeof prefix - 1) != 0)
         return false;
     struct slice rest = slice_str(property + sizeof prefix - 1), field = slice_first(rest, slice_find(rest, ':'));
-    for (size_t i = 0; i < field.n; i++)
-        if (field.p[i] < 33 || field.p[i] > 126)
-            return false;
+    if (!slice_is_visible(field, ""))
+        return false;
     rest = slice_from(rest, field.n);
     unsigned form = 0;
     while (form < FORMS && !suffix_take(&rest, form_names[form]))
@@ -98,14 +96,14 @@ static struct slice nfc_step(struct slice text)
     for (size_t n = NFC_STEP; n > 0; n--)
         if (text.p[n] < 0x80)
             return slice_first(text, n);
-    return jmap_text_cut(text, NFC_STEP);
+    return utf8_cut(text, NFC_STEP);
 }
 
 static json_t *nfc_json(struct slice text)
 {
     if (!may_compose(text) || !utf8_valid(text))
         return jmap_text(text);
-    struct buf normal = {0};
+    AUTO_BUF normal = {};
     while (text.n > 0) {
         struct slice step = nfc_step(text);
         utf8proc_uint8_t *nfc = NULL;
@@ -114,9 +112,7 @@ static json_t *nfc_json(struct slice text)
         free(nfc); /* utf8proc's own malloc */
         text = slice_from(text, step.n);
     }
-    json_t *value = jmap_text(buf_slice(&normal));
-    buf_close(&normal);
-    return value;
+    return jmap_text(buf_slice(&normal));
 }
 
 static bool is_plain_ascii(struct slice text)
@@ -129,14 +125,12 @@ static bool is_plain_ascii(struct slice text)
 
 static json_t *decoded_json(struct slice text)
 {
-    text = jmap_text_cut(text, TEXT_MAX);
+    text = utf8_cut(text, TEXT_MAX);
     if (is_plain_ascii(text))
         return json_stringn_nocheck(text.n ? (const char *)text.p : "", text.n);
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
     words_decode_strict(text, &decoded);
-    json_t *value = nfc_json(buf_slice(&decoded));
-    buf_close(&decoded);
-    return value;
+    return nfc_json(buf_slice(&decoded));
 }
 
 static json_t *text_json(struct slice line)
@@ -160,14 +154,14 @@ static void local_part_write(struct slice local, struct buf *out)
     for (size_t i = 0; i < local.n; i++)
         is_quoted |= local.p[i] <= ' ' || strchr("()<>[]:;@\\,\"", local.p[i]);
     if (is_quoted)
-        quote_write(out, local);
+        buf_append_quoted(out, local);
     else
         buf_append_slice(out, local);
 }
 
 json_t *jmap_address_json(const struct mime_address *a)
 {
-    struct buf email = {0};
+    AUTO_BUF email = {};
     local_part_write(a->mailbox, &email);
     if (a->host.n > 0)
         buf_append_byte(&email, '@');
@@ -175,7 +169,6 @@ json_t *jmap_address_json(const struct mime_address *a)
     json_t *address = json_object();
     json_object_set_new_nocheck(address, "name", name_json(a->name));
     json_object_set_new_nocheck(address, "email", jmap_text(buf_slice(&email)));
-    buf_close(&email);
     return address;
 }
 
@@ -235,7 +228,7 @@ static size_t token_length(struct slice text)
 /* Appends what is between the "<" that the text begins with and the next ">", without white space. Returns the length read. */
 static size_t item_read(struct slice text, json_t *items)
 {
-    struct buf item = {0};
+    AUTO_BUF item = {};
     size_t n = 1;
     for (; n < text.n && text.p[n] != '>' && text.p[n] != '<'; n++)
         if (text.p[n] > ' ')
@@ -243,7 +236,6 @@ static size_t item_read(struct slice text, json_t *items)
     bool is_closed = n < text.n && text.p[n] == '>';
     if (is_closed && buf_len(&item) > 0)
         json_array_append_new(items, jmap_text(buf_slice(&item)));
-    buf_close(&item);
     return n + is_closed;
 }
 
@@ -266,11 +258,9 @@ static json_t *date_json(struct slice line)
     int minutes = abs(date.zone) / 60;
     if (minutes == 0 || abs(date.zone) >= DAY_S)
         return jmap_utc_date(date.ms);
-    json_t *local = jmap_utc_date(date.ms + 1000 * (int64_t)date.zone);
-    json_t *value = json_sprintf("%.19s%c%02d:%02d", json_string_value(local), date.zone < 0 ? '-' : '+', minutes / 60,
-                                 minutes % 60);
-    json_decref(local);
-    return value;
+    json_auto_t *local = jmap_utc_date(date.ms + 1000 * (int64_t)date.zone);
+    return json_sprintf("%.19s%c%02d:%02d", json_string_value(local), date.zone < 0 ? '-' : '+', minutes / 60,
+                        minutes % 60);
 }
 
 /* ---- any form ---- */
@@ -298,7 +288,7 @@ json_t *jmap_header_value(struct slice value, enum jmap_form form)
     bool unfolds = form != JMAP_FORM_RAW && slice_find(value, '\n') < value.n;
     if (!unfolds && slice_find(value, 0) == value.n)
         return parsed_json(value, form);
-    struct buf line = {0};
+    AUTO_BUF line = {};
     while (value.n > 0) { /* NUL is dropped */
         struct slice run = slice_first(value, slice_find(value, 0));
         if (unfolds)
@@ -307,7 +297,5 @@ json_t *jmap_header_value(struct slice value, enum jmap_form form)
             buf_append_slice(&line, run);
         value = slice_from(value, run.n + 1);
     }
-    json_t *parsed = parsed_json(buf_slice(&line), form);
-    buf_close(&line);
-    return parsed;
+    return parsed_json(buf_slice(&line), form);
 }

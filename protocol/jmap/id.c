@@ -69,10 +69,8 @@ bool jmap_blob_id_parse(struct slice text, struct jmap_blob_id *id_r)
         return false;
     for (struct slice rest = slice_from(text, 1 + digits); rest.n && id_r->layer_n < JMAP_BLOB_LAYERS_MAX;)
         layer_read(&rest, &id_r->layers[id_r->layer_n++]);
-    json_t *canonical = jmap_blob_id_json(id_r);
-    bool is_valid = slice_eq(json_slice(canonical), text);
-    json_decref(canonical);
-    return is_valid;
+    json_auto_t *canonical = jmap_blob_id_json(id_r);
+    return slice_eq(json_slice(canonical), text);
 }
 
 bool jmap_blob_id_narrow(struct jmap_blob_id *id, uint64_t at, uint64_t n, struct slice encoding)
@@ -113,7 +111,7 @@ static void layer_feed(struct jmap_blob_decoder *d, unsigned i, struct slice in,
         buf_append_slice(out, in);
         return;
     }
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
     uint64_t at = d->id->layers[i].at, end = at + d->id->layers[i].n, seen = d->seen[i];
     d->seen[i] += in.n;
     in = slice_from(slice_first(in, end > seen ? end - seen : 0), at > seen ? at - seen : 0);
@@ -122,7 +120,6 @@ static void layer_feed(struct jmap_blob_decoder *d, unsigned i, struct slice in,
     if (is_last)
         transfer_end(&d->transfers[i], &decoded);
     layer_feed(d, i + 1, buf_slice(&decoded), is_last, out);
-    buf_close(&decoded);
 }
 
 void jmap_blob_decoder_feed(struct jmap_blob_decoder *d, struct slice in, bool is_last, struct buf *out)

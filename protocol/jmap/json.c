@@ -15,24 +15,14 @@ json_t *jmap_text(struct slice text)
         return json_stringn_nocheck(text.n ? (const char *)text.p : "", text.n);
     struct buf valid = {0};
     while (text.n) {
-        int32_t code = 0;
-        int n = utf8_step(text.p, text.n, &code);
-        if (n > 0 && code != 0)
-            buf_append(&valid, text.p, (size_t)n);
+        int32_t code;
+        struct slice character = utf8_take(&text, &code);
+        if (code > 0)
+            buf_append_slice(&valid, character);
         else
             utf8_append_replacement(&valid);
-        text = slice_from(text, n > 0 ? (size_t)n : 1);
     }
-    json_t *value = json_stringn_nocheck((const char *)buf_slice(&valid).p, buf_len(&valid));
-    buf_close(&valid);
-    return value;
-}
-
-struct slice jmap_text_cut(struct slice text, size_t max)
-{
-    while (max > 0 && max < text.n && (text.p[max] & 0xc0) == 0x80)
-        max--;
-    return slice_first(text, max);
+    return json_of_buf(&valid);
 }
 
 json_t *jmap_null_if_empty(json_t *value)

@@ -10,8 +10,6 @@
 /* A JSON string of any bytes: invalid UTF-8 and NUL become U+FFFD. Use it for all text that comes from mail or from the store,
  * because json_string returns NULL for such bytes. */
 json_t *jmap_text(struct slice text);
-/* At most `max` bytes of UTF-8, without cutting a character. */
-struct slice jmap_text_cut(struct slice text, size_t max);
 /* Returns the array or object, or frees it and returns null if it is empty. */
 json_t *jmap_null_if_empty(json_t *value);
 bool jmap_strings_have(const json_t *array, const char *text);

@@ -176,9 +176,9 @@ static json_t *property_json(struct jmap_reader *r, const struct property *p, co
 
 bool jmap_message_is_wanted(const json_t *wanted)
 {
-    const char *name;
-    json_t *value;
-    json_object_foreach((json_t *)(uintptr_t)wanted, name, value) if (property_find(name)) return true;
+    JSON_EACH_MEMBER(name, value, (json_t *)(uintptr_t)wanted)
+        if (property_find(name))
+            return true;
     return false;
 }
 
@@ -193,13 +193,10 @@ static bool property_needs_field(const char *property, struct slice field)
 
 bool jmap_message_needs_field(const struct jmap_message_options *options, const json_t *wanted, struct slice field)
 {
-    const char *name;
-    json_t *value;
     for (const char **p = options->body_properties; p && *p; p++)
         if (property_needs_field(*p, field))
             return true;
-    json_object_foreach((json_t *)(uintptr_t)wanted, name, value)
-    {
+    JSON_EACH_MEMBER(name, value, (json_t *)(uintptr_t)wanted) {
         if (property_needs_field(name, field))
             return true;
     }
@@ -209,10 +206,7 @@ bool jmap_message_needs_field(const struct jmap_message_options *options, const 
 bool jmap_message_fill(const struct jmap_message *m, const json_t *wanted, json_t *email)
 {
     struct jmap_reader r = {.m = m};
-    const char *name;
-    json_t *value;
-    json_object_foreach((json_t *)(uintptr_t)wanted, name, value)
-    {
+    JSON_EACH_MEMBER(name, value, (json_t *)(uintptr_t)wanted) {
         const struct property *p = property_find(name);
         if (p && !r.failed)
             json_object_set_new_nocheck(email, name, property_json(&r, p, name));
@@ -241,18 +235,11 @@ json_t *jmap_message_preview(const struct jmap_message *m)
     return text;
 }
 
-/* Stricter than RFC 5322, by which JSON and much other text would begin with a field. */
-static bool is_name_character(uint8_t c)
-{
-    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-}
-
 bool jmap_is_message(struct slice front)
 {
     if (slice_eq(slice_first(front, strlen("From ")), SLICE_LITERAL("From ")))
         front = slice_from(front, slice_find(front, '\n') + 1);
-    size_t n = 0;
-    while (n < front.n && is_name_character(front.p[n]))
-        n++;
+    /* Stricter than RFC 5322, by which JSON and much other text would begin with a field. */
+    size_t n = slice_span_alnum(front, "-_.");
     return n > 0 && n < front.n && front.p[n] == ':';
 }

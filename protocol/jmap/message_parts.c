@@ -26,22 +26,13 @@ static bool piece_measure(void *arg, struct slice piece)
     return true;
 }
 
-static size_t lines_count(struct slice text)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < text.n; i++)
-        n += text.p[i] == '\n';
-    return n;
-}
-
 /* What a line of base64 decodes to. 0: it has padding, or other characters than its line end. */
 static size_t full_line_size(struct slice line)
 {
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
     size_t characters = line.n - (line.n > 1 && line.p[line.n - 2] == '\r' ? 2 : 1);
     text_decode_base64(line, &decoded);
     size_t size = buf_len(&decoded);
-    buf_close(&decoded);
     return characters % 4 == 0 && size == characters / 4 * 3 ? size : 0;
 }
 
@@ -49,18 +40,17 @@ static size_t full_line_size(struct slice line)
  * size, and an attachment of any size costs one small read. False: they do not, and nothing was measured. */
 static bool layout_measure(struct jmap_reader *r, const struct mime_record *p, struct measure *m)
 {
-    struct buf tail = {0};
+    AUTO_BUF tail = {};
     jmap_reader_load(r, p->body_at + p->body_n - TAIL_BYTES, TAIL_BYTES, &tail);
     struct slice rest = slice_from(buf_slice(&tail), slice_find(buf_slice(&tail), '\n') + 1);
     struct slice line = slice_first(rest, slice_find(rest, '\n') + 1);
     size_t line_size = line.n > 0 && line.n < rest.n ? full_line_size(line) : 0;
     uint64_t before = p->body_n - rest.n, lines = line_size > 0 ? before / line.n : 0;
-    bool is_regular = line_size > 0 && lines * line.n == before && lines + lines_count(rest) == p->lines;
+    bool is_regular = line_size > 0 && lines * line.n == before && lines + slice_count(rest, '\n') == p->lines;
     if (is_regular) {
         m->size = lines * line_size;
         piece_measure(m, rest);
     }
-    buf_close(&tail);
     return is_regular;
 }
 

@@ -1,4 +1,5 @@
 /* EmailBodyValue objects (RFC 8621 section 4.1.4): text parts as UTF-8. Pure. */
+#include "base/utf8.h"
 #include "protocol/jmap/message_internal.h"
 #include "protocol/mime/readable.h"
 
@@ -90,7 +91,7 @@ static json_t *value_json(struct jmap_reader *r, const struct jmap_part *p)
 
     bool is_truncated = json_string_length(text) > v.max;
     if (is_truncated) {
-        struct slice kept = jmap_text_cut(json_slice(text), v.max);
+        struct slice kept = utf8_cut(json_slice(text), v.max);
         kept = jmap_part_is(p, "text", "html") ? whole_tags(kept) : kept;
         json_string_setn_nocheck(text, (const char *)kept.p, kept.n);
     }

@@ -16,17 +16,15 @@ static bool path_is_valid(const json_t *patch, struct slice path, struct buf *to
 json_t *jmap_patch_properties(json_t *patch)
 {
     json_t *names = json_object();
-    struct buf token = {0};
+    AUTO_BUF token = {};
     for (void *at = json_object_iter(patch); at && names; at = json_object_iter_next(patch, at)) {
         struct slice path = slice_str(json_object_iter_key(at));
         if (path_is_valid(patch, path, &token) && jmap_pointer_next(&path, &token)) {
             json_object_setn_new(names, (const char *)buf_slice(&token).p, buf_len(&token), json_true());
         } else {
-            json_decref(names);
-            names = NULL;
+            json_decref(PTR_TAKE(names));
         }
     }
-    buf_close(&token);
     return names;
 }
 
@@ -35,8 +33,7 @@ static const char *key_next(struct slice *path, bool lower, struct buf *token)
     (void)jmap_pointer_next(path, token);
     for (uint8_t *c = token->base + token->start; lower && c < token->base + token->end; c++)
         *c = *c >= 'A' && *c <= 'Z' ? (uint8_t)(*c | 0x20) : *c;
-    buf_append_byte(token, 0);
-    return (const char *)buf_slice(token).p;
+    return buf_terminate(token);
 }
 
 /* False: the path leads into something that is missing or is no object. */

@@ -1,21 +1,16 @@
 /* Parses the Request object. Pure. */
 #include "protocol/jmap/request.h"
 
+#include "base/format.h"
 #include "protocol/jmap/fields.h"
 #include "protocol/jmap/limits.h"
-
-#include <stdarg.h>
-#include <stdio.h>
 
 enum { VALUE_BYTES_MAX = 320 }; /* of an empty object that is the member of another */
 
 bool jmap_problem_set(struct jmap_problem *p, int status, const char *type, const char *format, ...)
 {
-    va_list arguments;
     *p = (struct jmap_problem){.status = status, .type = type};
-    va_start(arguments, format);
-    vsnprintf(p->detail, sizeof p->detail, format, arguments); // NOLINT(clang-analyzer-valist.Uninitialized)
-    va_end(arguments);
+    FORMAT_ARGUMENTS(p->detail, format);
     return false;
 }
 

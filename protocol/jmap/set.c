@@ -257,8 +257,7 @@ static void blocked_run(struct set *s)
         for (size_t i = 0; i < n; i++) {
             struct jmap_change *change = s->blocked[i];
             if (goes_on(s)) {
-                json_decref(change->error);
-                change->error = NULL;
+                json_decref(PTR_TAKE(change->error));
             }
             change->is_blocked = false;
             change_run(s, change, runs[change->kind]);

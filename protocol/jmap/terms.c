@@ -11,22 +11,14 @@ size_t jmap_blank_length(struct slice text)
     return n > 0 && (c == 0xa0 || (c >= 0x2000 && c <= 0x200a) || c == 0x3000) ? (size_t)n : 0;
 }
 
-static bool prefix_take(struct slice *text, const char *prefix)
-{
-    if (!slice_istarts(*text, slice_str(prefix)))
-        return false;
-    *text = slice_from(*text, strlen(prefix));
-    return true;
-}
-
 /* False: the quotes are not matched. */
 static bool phrase_take(struct slice *text, const char *open, const char *close, struct buf *term)
 {
     struct slice rest = *text;
-    if (!prefix_take(&rest, open))
+    if (!slice_iskip(&rest, open))
         return false;
     while (rest.n > 0) {
-        if (prefix_take(&rest, close)) {
+        if (slice_iskip(&rest, close)) {
             *text = rest;
             return true;
         }

@@ -48,10 +48,9 @@ void vapid_claims(struct slice url, struct slice domain, int64_t expires_s, stru
 {
     struct url parsed;
     json_t *audience = url_parse(url, &parsed, NULL) ? json_null() : jmap_text(slice_str(parsed.origin));
-    json_t *claims = json_pack("{s:o, s:I, s:o*}", "aud", audience, "exp", (json_int_t)expires_s, "sub",
-                               json_sprintf("mailto:postmaster@%.*s", (int)domain.n, (const char *)domain.p));
+    json_auto_t *claims = json_pack("{s:o, s:I, s:o*}", "aud", audience, "exp", (json_int_t)expires_s, "sub",
+                                    json_sprintf("mailto:postmaster@%.*s", (int)domain.n, (const char *)domain.p));
     jmap_json_write(claims, out);
-    json_decref(claims);
 }
 
 void vapid_authorization(const uint8_t seed[VAPID_SEED_SIZE], struct slice claims, struct buf *out)

@@ -79,14 +79,13 @@ static bool hkdf(const uint8_t salt[WEBPUSH_SALT_SIZE], const uint8_t secret[DIG
                  struct slice context, uint8_t out[DIGEST_SIZE])
 {
     uint8_t extracted[DIGEST_SIZE];
-    struct buf info = {0};
+    AUTO_BUF info = {};
     buf_append(&info, label, strlen(label) + 1);
     buf_append_slice(&info, context);
     buf_append_byte(&info, 1);
     bool is_done = HMAC(EVP_sha256(), salt, WEBPUSH_SALT_SIZE, secret, DIGEST_SIZE, extracted, NULL) &&
                    HMAC(EVP_sha256(), extracted, DIGEST_SIZE, buf_slice(&info).p, buf_len(&info), out, NULL);
     mem_wipe(extracted, sizeof extracted);
-    buf_close(&info);
     return is_done;
 }
 

@@ -58,11 +58,9 @@ static const char *audience_check(const struct validation *v)
     const json_t *given = claim_get(v, "aud");
     if (!given && v->source == CLAIMS_INTROSPECTION)
         given = claim_get(v, "client_id");
-    for (size_t i = 0; i < json_array_size(v->policy->audiences); i++) {
-        const json_t *wanted = json_array_get(v->policy->audiences, i);
+    JSON_EACH(wanted, v->policy->audiences)
         if (json_equal(given, wanted) || array_has(given, json_string_value(wanted)))
             return NULL;
-    }
     return "the token is for another audience";
 }
 

@@ -74,25 +74,21 @@ static EVP_PKEY *rsa_read(const json_t *jwk, OSSL_PARAM_BLD *builder)
 static EVP_PKEY *ec_read(const json_t *jwk, enum jwk_type type, OSSL_PARAM_BLD *builder)
 {
     enum { UNCOMPRESSED = 4 };
-    struct buf point = {0};
+    AUTO_BUF point = {};
     buf_append_byte(&point, UNCOMPRESSED);
     bool complete =
         bytes_read(jwk, "x", &point) == curves[type].size && bytes_read(jwk, "y", &point) == curves[type].size &&
         OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, curves[type].name, 0) == 1 &&
         OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, buf_slice(&point).p, buf_len(&point)) == 1;
-    EVP_PKEY *key = complete ? key_build("EC", builder) : NULL;
-    buf_close(&point);
-    return key;
+    return complete ? key_build("EC", builder) : NULL;
 }
 
 static EVP_PKEY *ed25519_read(const json_t *jwk)
 {
-    struct buf x = {0};
-    EVP_PKEY *key = bytes_read(jwk, "x", &x) == curves[JWK_ED25519].size
-                        ? EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, buf_slice(&x).p, buf_len(&x))
-                        : NULL;
-    buf_close(&x);
-    return key;
+    AUTO_BUF x = {};
+    return bytes_read(jwk, "x", &x) == curves[JWK_ED25519].size
+               ? EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, buf_slice(&x).p, buf_len(&x))
+               : NULL;
 }
 
 static bool type_read(const json_t *jwk, enum jwk_type *type_r)
@@ -132,12 +128,11 @@ static bool key_read(const json_t *jwk, struct jwk *key_r)
 
 struct jwks *jwks_parse(struct slice text)
 {
-    json_t *root = jwt_object_parse(text);
+    json_auto_t *root = jwt_object_parse(text);
     const json_t *list = json_object_get(root, "keys");
     struct jwks *keys = json_is_array(list) ? mem_zalloc(sizeof *keys) : NULL;
     for (size_t i = 0; keys && i < json_array_size(list) && keys->count < JWKS_KEYS_MAX; i++)
         keys->count += key_read(json_array_get(list, i), &keys->keys[keys->count]);
-    json_decref(root);
     return keys;
 }
 
@@ -147,8 +142,7 @@ void jwks_free(struct jwks **keys)
         EVP_PKEY_free((*keys)->keys[i].key);
         mem_free((*keys)->keys[i].id);
     }
-    mem_free(*keys);
-    *keys = NULL;
+    mem_free(PTR_TAKE(*keys));
 }
 
 size_t jwks_count(const struct jwks *keys)

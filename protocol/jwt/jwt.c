@@ -25,9 +25,7 @@ const struct jwt_algorithm *jwt_algorithm_find(const char *name)
 
 json_t *jwt_object_parse(struct slice text)
 {
-    json_t *value =
-        text.n ? json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL, NULL)
-               : NULL;
+    json_t *value = json_parse(text, JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL);
     if (json_is_object(value))
         return value;
     json_decref(value);
@@ -36,10 +34,8 @@ json_t *jwt_object_parse(struct slice text)
 
 static json_t *part_parse(struct slice part)
 {
-    struct buf text = {0};
-    json_t *object = base64url_decode(part, JWT_BYTES_MAX, &text) == 0 ? jwt_object_parse(buf_slice(&text)) : NULL;
-    buf_close(&text);
-    return object;
+    AUTO_BUF text = {};
+    return base64url_decode(part, JWT_BYTES_MAX, &text) == 0 ? jwt_object_parse(buf_slice(&text)) : NULL;
 }
 
 /* BASE64URL(header) "." BASE64URL(payload) "." BASE64URL(signature) */
@@ -129,11 +125,8 @@ static bool signature_is_valid(const struct jwt *jwt, const struct jwk *key)
     struct slice signature = buf_slice(&jwt->signature);
     if (key->type == JWK_RSA || key->type == JWK_ED25519)
         return signature.n > 0 && digest_verify(jwt, key, signature);
-    struct buf der = {0};
-    bool valid =
-        ecdsa_to_der(signature, jwk_coordinate_size(key->type), &der) && digest_verify(jwt, key, buf_slice(&der));
-    buf_close(&der);
-    return valid;
+    AUTO_BUF der = {};
+    return ecdsa_to_der(signature, jwk_coordinate_size(key->type), &der) && digest_verify(jwt, key, buf_slice(&der));
 }
 
 static bool key_fits(const struct jwk *key, const struct jwt_algorithm *algorithm)

@@ -18,13 +18,7 @@ void managesieve_string_write(struct buf *out, struct slice text)
         managesieve_literal_write(out, text);
         return;
     }
-    buf_append_byte(out, '"');
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] == '"' || text.p[i] == '\\')
-            buf_append_byte(out, '\\');
-        buf_append_byte(out, text.p[i]);
-    }
-    buf_append_byte(out, '"');
+    buf_append_quoted(out, text);
 }
 
 void managesieve_response_write(struct buf *out, const char *status, const char *code, struct slice text)

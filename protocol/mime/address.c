@@ -139,7 +139,7 @@ static bool comma_is_in_name(struct address_parser *p)
 /* phrase / local-part, obsolete forms too, up to one of , ; : < @ or the end; stray ')' and '>' are dropped. */
 static void words_read(struct address_parser *p)
 {
-    struct buf word = {0};
+    AUTO_BUF word = {};
     for (;;) {
         bool gap = space_skip(p);
         int c = peek(p);
@@ -167,7 +167,6 @@ static void words_read(struct address_parser *p)
         p->after_dot = dot;
         p->words++;
     }
-    buf_close(&word);
 }
 
 static void words_clear(struct address_parser *p)

@@ -115,7 +115,7 @@ static void body_feed(struct mime_binary_encoder *e, struct slice in, bool ends,
 /* Escaping only the offending bytes would be shorter, but "=00" can complete a delimiter that no filter has seen. */
 static void encoded_body_feed(struct mime_binary_encoder *e, struct slice in, bool ends, struct buf *out)
 {
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
 
     e->decoder.kind = e->edits[e->next].decode;
     transfer_feed(&e->decoder, in, &decoded);
@@ -125,7 +125,6 @@ static void encoded_body_feed(struct mime_binary_encoder *e, struct slice in, bo
         e->decoder = (struct transfer){0};
     }
     body_feed(e, buf_slice(&decoded), ends, out);
-    buf_close(&decoded);
 }
 
 /* Takes bytes up to the start of the next edit, the end of its header or the end of its body. Returns how many. */
@@ -180,9 +179,7 @@ void mime_binary_encoder_feed(struct mime_binary_encoder *e, struct slice in, st
 
 void mime_binary_encoder_free(struct mime_binary_encoder **ep)
 {
-    struct mime_binary_encoder *e = *ep;
-
-    *ep = NULL;
+    struct mime_binary_encoder *e = PTR_TAKE(*ep);
     if (!e)
         return;
     buf_close(&e->held);

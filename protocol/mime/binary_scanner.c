@@ -241,7 +241,7 @@ static void parts_end(struct mime_binary_scanner *s, unsigned depth, uint64_t en
 /* False: the value names no type. */
 static bool type_read(struct part *p, struct slice value)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct mime_value v;
 
     mime_value_parse(value, &arena, &v);
@@ -269,7 +269,6 @@ static bool type_read(struct part *p, struct slice value)
         p->is_file = !p->is_text;
         p->is_wide = valid && p->is_text && charset_label_is_wide(mime_value_param(&v, "charset"));
     }
-    arena_close(&arena);
     return valid;
 }
 
@@ -524,9 +523,7 @@ bool mime_binary_scanner_is_delimiter(const struct mime_binary_scanner *s, struc
 
 void mime_binary_scanner_free(struct mime_binary_scanner **sp)
 {
-    struct mime_binary_scanner *s = *sp;
-
-    *sp = NULL;
+    struct mime_binary_scanner *s = PTR_TAKE(*sp);
     if (!s)
         return;
     for (unsigned i = 0; i < s->depth; i++)

@@ -325,8 +325,7 @@ void mime_summary_end(struct mime_summary *s, struct buf *out)
 
 void mime_summary_free(struct mime_summary **sp)
 {
-    struct mime_summary *s = *sp;
-    *sp = NULL;
+    struct mime_summary *s = PTR_TAKE(*sp);
     if (!s)
         return;
     mime_content_close(&s->content);

@@ -2,7 +2,6 @@
 
 #include "base/err.h"
 #include "base/utf8.h"
-#include "protocol/mime/text.h"
 
 #include <errno.h>
 #include <strings.h>

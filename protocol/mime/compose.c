@@ -6,7 +6,6 @@
 #include "base/utf8.h"
 #include "protocol/mime/fold.h"
 #include "protocol/mime/idn.h"
-#include "protocol/mime/quote.h"
 #include "protocol/mime/quoted_printable.h"
 
 enum {
@@ -71,7 +70,7 @@ void mime_addr_spec_write(struct slice local, struct slice domain, struct buf *o
     if (mime_is_dot_atom(local))
         buf_append_slice(out, local);
     else
-        quote_write(out, local);
+        buf_append_quoted(out, local);
     buf_append_byte(out, '@');
     buf_append_slice(out, domain);
 }
@@ -81,12 +80,8 @@ void mime_addr_spec_write(struct slice local, struct slice domain, struct buf *o
 /* A word with the blanks before it. */
 static struct slice token_first(struct slice line)
 {
-    size_t n = 0;
-    while (n < line.n && ascii_is_blank(line.p[n]))
-        n++;
-    while (n < line.n && !ascii_is_blank(line.p[n]))
-        n++;
-    return slice_first(line, n);
+    size_t blanks = slice_span(line, " \t");
+    return slice_first(line, blanks + slice_cspan(slice_from(line, blanks), " \t"));
 }
 
 /* line: from mime_line_write. Folds only before a blank, unless a token is too long for any line. */
@@ -162,23 +157,21 @@ void mime_text_field_write(struct slice name, struct slice text, struct buf *out
 
 void mime_raw_field_write(struct slice name, struct slice value, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     mime_line_write(value, SIZE_MAX, &line);
     folded_write(name, buf_slice(&line), out);
-    buf_close(&line);
 }
 
 void mime_phrase_write(struct slice text, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     mime_line_write(text, SIZE_MAX, &line);
     if (buf_len(&line) > QUOTED_MAX || needs_encoding(buf_slice(&line)))
         encoded_words_write(buf_slice(&line), out);
     else if (buf_len(&line) > 0)
-        quote_write(out, buf_slice(&line));
-    buf_close(&line);
+        buf_append_quoted(out, buf_slice(&line));
 }
 
 static void param_name_write(struct slice name, struct buf *out)
@@ -203,7 +196,7 @@ static void sections_write(struct slice name, struct slice text, struct buf *out
 
 void mime_param_write(struct slice name, struct slice text, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     mime_line_write(text, SIZE_MAX, &line);
     if (buf_len(&line) > QUOTED_MAX || needs_encoding(buf_slice(&line))) {
@@ -211,9 +204,8 @@ void mime_param_write(struct slice name, struct slice text, struct buf *out)
     } else {
         param_name_write(name, out);
         buf_append_byte(out, '=');
-        quote_write(out, buf_slice(&line));
+        buf_append_quoted(out, buf_slice(&line));
     }
-    buf_close(&line);
 }
 
 void mime_mailbox_field_write(struct slice name, struct slice display_name, struct slice address, struct buf *out)
@@ -257,7 +249,7 @@ static bool is_plain(struct slice lines)
 
 void mime_text_part_write(struct slice text, struct buf *out)
 {
-    struct buf lines = {0};
+    AUTO_BUF lines = {};
     struct qp_encoder encoder = {0};
 
     mime_lines_write(text, &lines);
@@ -270,5 +262,4 @@ void mime_text_part_write(struct slice text, struct buf *out)
         qp_encoder_feed(&encoder, buf_slice(&lines), out);
         qp_encoder_end(&encoder, true, out);
     }
-    buf_close(&lines);
 }

@@ -195,7 +195,7 @@ static void encoding_read(struct mime_content *c, struct slice value)
     if (token.n == 0 || token.n > MIME_ENCODING_MAX)
         return;
     c->has_encoding = true;
-    node_of(c)->encoding = mime_lower(&c->b->arena, token);
+    node_of(c)->encoding = arena_lower(&c->b->arena, token);
 }
 
 static void disposition_read(struct mime_content *c, struct slice value)

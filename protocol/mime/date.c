@@ -70,12 +70,7 @@ static bool year_of(struct slice w, int32_t *year_r)
 /* Removes the leading digits from w and returns them. */
 static struct slice digits_take(struct slice *w)
 {
-    size_t n = 0;
-    while (n < w->n && isdigit(w->p[n]))
-        n++;
-    struct slice digits = slice_first(*w, n);
-    *w = slice_from(*w, n);
-    return digits;
+    return slice_take(w, slice_span(*w, ASCII_DIGITS));
 }
 
 /* Removes the first character from w if it is one of `set`. */

@@ -51,9 +51,7 @@ static void line_fold(struct slice text, struct buf *out)
     while (text.n > 0 && ascii_is_blank(text.p[text.n - 1]) && text.n > MIME_LINE_MAX)
         text.n--;
     for (;;) {
-        size_t blanks = 0;
-        while (blanks < text.n && ascii_is_blank(text.p[blanks]))
-            blanks++;
+        size_t blanks = slice_span(text, " \t");
         if (text.n > room && blanks > MIME_LINE_MAX / 2)
             text = slice_from(text, blanks - 1);
         if (text.n <= room)
@@ -99,12 +97,11 @@ static bool address_append(void *arg, const struct mime_address *a)
 /* Appends a form for comparison: the field's addresses without display names, and whether they are unambiguous. */
 static void addresses_describe(struct slice field, struct buf *out)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
 
     header_unfold(slice_from(field, slice_find(field, ':') + 1), &value);
     bool is_clear = mime_address_each(buf_slice(&value), address_append, out);
     buf_append_byte(out, is_clear);
-    buf_close(&value);
 }
 
 /* The sender rules have checked these addresses and DKIM will sign them, so the field stays long if folding changes them. */

@@ -77,7 +77,7 @@ static void from_write(struct slice author, struct slice address, enum from_rewr
 void header_from_rewrite(struct slice header, struct slice address, enum from_rewrite style, struct buf *out)
 {
     struct header_field f;
-    struct buf author = {0};
+    AUTO_BUF author = {};
     bool has_reply_to = false;
     for (size_t at = 0; buf_len(&author) == 0 && header_next(header, &at, &f);)
         if (slice_ieq(f.name, SLICE_LITERAL("From")))
@@ -94,5 +94,4 @@ void header_from_rewrite(struct slice header, struct slice address, enum from_re
     if (buf_len(&author) > 0 && !has_reply_to)
         mime_raw_field_write(SLICE_LITERAL("Reply-To"), buf_slice(&author), out);
     buf_append_str(out, "\r\n");
-    buf_close(&author);
 }

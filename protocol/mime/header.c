@@ -72,9 +72,7 @@ int header_name_cmp(const void *a, const void *b)
     if (x->n != y->n)
         return x->n < y->n ? -1 : 1;
     for (size_t i = 0; i < x->n; i++) {
-        uint8_t c = x->p[i], d = y->p[i];
-        c = c >= 'A' && c <= 'Z' ? c | 0x20 : c;
-        d = d >= 'A' && d <= 'Z' ? d | 0x20 : d;
+        uint8_t c = ascii_lower(x->p[i]), d = ascii_lower(y->p[i]);
         if (c != d)
             return c < d ? -1 : 1;
     }

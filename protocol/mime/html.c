@@ -15,11 +15,6 @@ static bool is_blank(uint8_t c)
     return c <= ' ';
 }
 
-static bool is_letter(uint8_t c)
-{
-    return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
-}
-
 static void put(struct html_text *h, struct buf *out, uint8_t c)
 {
     if (h->raw_n > 0 || (is_blank(c) && h->blank))
@@ -70,7 +65,7 @@ static bool open_step(struct html_text *h, uint8_t c, struct buf *out)
         h->closes = true;
         return true;
     }
-    if (is_letter(c) && (h->raw_n == 0 || h->closes)) {
+    if (ascii_is_letter(c) && (h->raw_n == 0 || h->closes)) {
         h->state = NAME;
         return false;
     }
@@ -85,7 +80,7 @@ static bool name_step(struct html_text *h, uint8_t c, struct buf *out)
 {
     (void)out;
     if (!is_blank(c) && c != '>' && c != '/') {
-        name_add(h, is_letter(c) ? c | 0x20 : c);
+        name_add(h, ascii_is_letter(c) ? c | 0x20 : c);
         return true;
     }
     h->state = REST;
@@ -121,7 +116,7 @@ static void attribute_step(struct html_text *h, uint8_t c)
     else if (c != '"' && c != '\'')
         link_add(h, c);
     if (!is_blank(c))
-        h->attribute = h->attribute << 8 | (is_letter(c) ? c | 0x20U : c);
+        h->attribute = h->attribute << 8 | (ascii_is_letter(c) ? c | 0x20U : c);
 }
 
 static bool rest_step(struct html_text *h, uint8_t c, struct buf *out)
@@ -181,7 +176,7 @@ static void code_put(struct html_text *h, struct buf *out, uint32_t code)
 
 static bool entity_step(struct html_text *h, uint8_t c, struct buf *out)
 {
-    bool goes_on = is_letter(c) || (c >= '0' && c <= '9') || (c == '#' && h->name_n == 0);
+    bool goes_on = ascii_is_letter(c) || (c >= '0' && c <= '9') || (c == '#' && h->name_n == 0);
     if (goes_on && h->name_n < HTML_NAME_MAX) {
         name_add(h, c);
         return true;

@@ -1,6 +1,7 @@
 #include "protocol/mime/idn.h"
 
 #include "base/mem.h"
+#include "base/split.h"
 #include "protocol/mime/line_scan.h"
 #include "protocol/mime/text.h"
 
@@ -64,8 +65,7 @@ static bool is_a_label(struct slice label)
     char *lower = mem_strndup(label);
     char *unicode = NULL;
 
-    for (char *c = lower; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
+    slice_lower(lower, slice_str(lower));
     bool valid = idn2_to_unicode_8z8z(lower, &unicode, 0) == IDN2_OK && !idn_is_ascii(slice_str(unicode)) &&
                  (encodes_to(unicode, IDN2_NONTRANSITIONAL, label) || encodes_to(unicode, IDN2_TRANSITIONAL, label));
     idn2_free(unicode);
@@ -76,10 +76,9 @@ static bool is_a_label(struct slice label)
 bool idn_labels_valid(struct slice domain)
 {
     while (domain.n > 0) {
-        struct slice label = slice_first(domain, slice_find(domain, '.'));
+        struct slice label = split_next(&domain, '.');
         if (slice_istarts(label, SLICE_LITERAL("xn--")) && (label.n > CONVERTED_MAX || !is_a_label(label)))
             return false;
-        domain = slice_from(domain, label.n + 1);
     }
     return true;
 }
@@ -101,29 +100,24 @@ void idn_ascii_write(struct slice address, struct buf *out)
 
 bool idn_needs_utf8(struct slice address)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     if (idn_is_ascii(address))
         return false;
     idn_ascii_write(address, &text);
-    bool needs = !idn_is_ascii(buf_slice(&text));
-    buf_close(&text);
-    return needs;
+    return !idn_is_ascii(buf_slice(&text));
 }
 
 bool idn_is_same(struct slice a, struct slice b)
 {
-    struct buf x = {0};
-    struct buf y = {0};
+    AUTO_BUF x = {};
+    AUTO_BUF y = {};
 
     if (idn_is_ascii(a) && idn_is_ascii(b))
         return slice_ieq(a, b);
     idn_form_write(a, IDN_NFC, &x);
     idn_form_write(b, IDN_NFC, &y);
-    bool same = slice_ieq(buf_slice(&x), buf_slice(&y));
-    buf_close(&x);
-    buf_close(&y);
-    return same;
+    return slice_ieq(buf_slice(&x), buf_slice(&y));
 }
 
 static size_t domain_length(struct slice text)
@@ -191,7 +185,7 @@ static void domains_write(struct slice line, struct buf *out)
 bool idn_header_write(struct slice header, struct buf *out)
 {
     struct header_field field;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     size_t done = 0;
     bool is_signed = false;
 
@@ -211,6 +205,5 @@ bool idn_header_write(struct slice header, struct buf *out)
     bool converted = !is_signed && idn_is_ascii(buf_slice(&text));
     if (converted)
         buf_append_slice(out, buf_slice(&text));
-    buf_close(&text);
     return converted;
 }

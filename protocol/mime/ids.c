@@ -27,7 +27,7 @@ static size_t id_read(struct slice s, struct buf *text, bool *ended_r)
 
 bool mime_id_next(struct slice value, size_t *at, uint64_t *id_r)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     *id_r = 0;
     while (*id_r == 0 && *at < value.n) {
         *at += slice_find(slice_from(value, *at), '<');
@@ -40,7 +40,6 @@ bool mime_id_next(struct slice value, size_t *at, uint64_t *id_r)
         }
         buf_clear(&text);
     }
-    buf_close(&text);
     return *id_r != 0;
 }
 

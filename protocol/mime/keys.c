@@ -14,8 +14,7 @@ struct text_keys *text_keys_new(void)
 
 void text_keys_free(struct text_keys **p)
 {
-    struct text_keys *k = *p;
-    *p = NULL;
+    struct text_keys *k = PTR_TAKE(*p);
     if (!k)
         return;
     for (unsigned i = 0; i < TEXT_VIEWS; i++)

@@ -13,7 +13,7 @@ static const struct slice none;
 
 static void envelope_put(struct buf *out, struct slice message_id)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     mime_put_optional(&b, none);
     mime_put_optional(&b, SLICE_LITERAL("This message cannot be displayed, but you can download it"));
     for (unsigned i = 0; i < ADDRESS_FIELDS; i++)
@@ -21,7 +21,6 @@ static void envelope_put(struct buf *out, struct slice message_id)
     mime_put_optional(&b, none);
     mime_put_optional(&b, message_id.n ? message_id : none);
     mime_put_string(out, buf_slice(&b));
-    buf_close(&b);
 }
 
 struct slice mime_opaque_summary(struct arena *a, uint64_t size, struct slice message_id)
@@ -62,10 +61,8 @@ struct slice mime_summary_guarded(struct arena *a, struct slice stored, uint64_t
 
 bool mime_guarded_message_id_is(struct slice stored, struct slice id)
 {
-    struct arena a = {0};
-    bool is_same = mime_message_id_is(mime_summary_guarded(&a, stored, 0), id);
-    arena_close(&a);
-    return is_same;
+    AUTO_ARENA a = {};
+    return mime_message_id_is(mime_summary_guarded(&a, stored, 0), id);
 }
 
 static struct slice empty;

@@ -71,7 +71,7 @@ bool mime_order_value(struct slice summary, enum mime_order by, struct buf *out)
 {
     struct reader root;
     struct reader envelope = {.in = mime_summary_open(summary, &root)};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     bool reply = false;
     mime_read_optional(&envelope);
     struct slice subject = mime_read_optional(&envelope);
@@ -84,15 +84,13 @@ bool mime_order_value(struct slice summary, enum mime_order by, struct buf *out)
     } else {
         address_text(&envelope, by, out);
     }
-    buf_close(&text);
     return reply;
 }
 
 bool mime_order_text(struct slice summary, enum mime_order by, struct buf *out)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     bool reply = mime_order_value(summary, by, &value);
     sort_key_casemap(buf_slice(&value), out);
-    buf_close(&value);
     return reply;
 }

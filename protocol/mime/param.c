@@ -42,14 +42,6 @@ static void space_skip(struct value_parser *p)
     }
 }
 
-struct slice mime_lower(struct arena *a, struct slice s)
-{
-    uint8_t *p = arena_alloc(a, s.n + 1);
-    for (size_t i = 0; i < s.n; i++)
-        p[i] = (uint8_t)(s.p[i] >= 'A' && s.p[i] <= 'Z' ? s.p[i] | 0x20 : s.p[i]);
-    return slice_make(p, s.n);
-}
-
 /* "text / plain": blanks around the slash are dropped, other blanks end the token. */
 static struct slice token_read(struct value_parser *p)
 {
@@ -140,7 +132,7 @@ static void params_read(struct value_parser *p)
         space_skip(p);
         struct slice value = peek(p) == '"' ? quoted_read(p) : bare_read(p);
         if (name.n > 0) {
-            name_split(mime_lower(p->arena, name), &p->sections[p->n]);
+            name_split(arena_lower(p->arena, name), &p->sections[p->n]);
             p->sections[p->n++].value = value;
         }
     }
@@ -191,7 +183,7 @@ static struct mime_param plain_param(struct value_parser *p, const struct sectio
     if (s->extended) { /* "name*" as it was: the star is behind the name still */
         param.name.n++;
     } else if (slice_eq(s->name, SLICE_LITERAL("charset"))) {
-        param.value = mime_lower(p->arena, s->value);
+        param.value = arena_lower(p->arena, s->value);
     }
     return param;
 }
@@ -199,7 +191,7 @@ static struct mime_param plain_param(struct value_parser *p, const struct sectio
 void mime_value_parse(struct slice value, struct arena *a, struct mime_value *value_r)
 {
     struct value_parser p = {.in = value, .arena = a};
-    value_r->token = mime_lower(a, token_read(&p));
+    value_r->token = arena_lower(a, token_read(&p));
     params_read(&p);
     while (space_skip(&p), peek(&p) == ';')
         p.at++;
@@ -246,7 +238,7 @@ size_t mime_tokens_parse(struct slice value, struct slice *out, size_t max)
 void mime_param_decode(struct slice value, struct buf *out)
 {
     struct charset c;
-    struct buf octets = {0};
+    AUTO_BUF octets = {};
     struct slice charset = slice_first(value, slice_find(value, '\''));
     struct slice rest = slice_from(value, charset.n + 1);
     rest = slice_from(rest, slice_find(rest, '\'') + 1);
@@ -256,5 +248,4 @@ void mime_param_decode(struct slice value, struct buf *out)
     charset_feed(&c, buf_slice(&octets), out);
     charset_end(&c, out);
     charset_close(&c);
-    buf_close(&octets);
 }

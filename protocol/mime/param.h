@@ -26,6 +26,5 @@ void mime_param_decode(struct slice value, struct buf *out);
 struct slice mime_value_param(const struct mime_value *v, const char *name);
 /* "en, fr (comment)" as tokens that point into value; at most max. Returns how many. */
 size_t mime_tokens_parse(struct slice value, struct slice *out, size_t max);
-struct slice mime_lower(struct arena *a, struct slice s);
 
 #endif

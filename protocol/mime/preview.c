@@ -93,8 +93,7 @@ struct slice preview_end(struct preview *p)
 
 void preview_free(struct preview **pp)
 {
-    struct preview *p = *pp;
-    *pp = NULL;
+    struct preview *p = PTR_TAKE(*pp);
     if (p == NULL)
         return;
     readable_close(&p->readable);

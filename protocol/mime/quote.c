@@ -5,17 +5,6 @@
 /* Long strings go as literals: clients have limits on lines. */
 enum { QUOTED_MAX = 4096 };
 
-void quote_write(struct buf *out, struct slice s)
-{
-    buf_append_byte(out, '"');
-    for (size_t i = 0; i < s.n; i++) {
-        if (s.p[i] == '"' || s.p[i] == '\\')
-            buf_append_byte(out, '\\');
-        buf_append_byte(out, s.p[i]);
-    }
-    buf_append_byte(out, '"');
-}
-
 static bool is_quotable(struct slice s, bool utf8)
 {
     bool eight_bit = false;
@@ -32,7 +21,7 @@ static bool is_quotable(struct slice s, bool utf8)
 void imap_write_string(struct buf *out, bool utf8, struct slice s)
 {
     if (is_quotable(s, utf8)) {
-        quote_write(out, s);
+        buf_append_quoted(out, s);
         return;
     }
     buf_append_byte(out, '{');

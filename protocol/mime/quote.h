@@ -4,8 +4,6 @@
 
 #include "base/buf.h"
 
-/* In double quotes, with a backslash before those and itself. What else may be in it is the caller's matter. */
-void quote_write(struct buf *out, struct slice s);
 /* IMAP's string: quoted when it can be, else a literal. utf8: 8-bit text may be quoted. */
 void imap_write_string(struct buf *out, bool utf8, struct slice s);
 /* Octets of a literal. It has no NULs (RFC 9051 9, CHAR8): there is 0x80 in their places, so that its length stays. */

@@ -1,6 +1,7 @@
 #include "protocol/mime/record.h"
 
 #include "base/err.h"
+#include "base/varint.h"
 #include "protocol/mime/order.h"
 
 enum { MIME_OFFSET_MAX_BITS = 48 }; /* a sum of a few stays far from overflow */
@@ -9,9 +10,7 @@ enum { MIME_OFFSET_MAX_BITS = 48 }; /* a sum of a few stays far from overflow */
 
 void mime_put_number(struct buf *b, uint64_t v)
 {
-    for (; v >= 0x80; v >>= 7)
-        buf_append_byte(b, (uint8_t)(v | 0x80));
-    buf_append_byte(b, (uint8_t)v);
+    buf_put_varint(b, v);
 }
 
 void mime_put_string(struct buf *b, struct slice s)

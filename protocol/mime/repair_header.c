@@ -25,13 +25,7 @@ static void line_keep(struct header_repair *h, struct buf *out)
 /* "From " or ">From ", as Postfix accepts it. */
 static bool is_mbox_separator(struct slice line)
 {
-    size_t at = 0;
-
-    if (!line.p)
-        return false;
-    while (at < line.n && line.p[at] == '>')
-        at++;
-    return slice_eq(slice_first(slice_from(line, at), 5), SLICE_LITERAL("From "));
+    return slice_starts(slice_from(line, slice_span(line, ">")), SLICE_LITERAL("From "));
 }
 
 static bool is_bcc(struct slice line)

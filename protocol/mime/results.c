@@ -1,9 +1,8 @@
 #include "protocol/mime/results.h"
 
+#include "base/domain_part.h"
 #include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
-
-#include <ctype.h>
 
 enum { VALUE_MAX = 320 };
 
@@ -37,31 +36,24 @@ static bool is_within(struct slice name, struct slice domain)
 {
     if (name.n > 0 && name.p[name.n - 1] == '.')
         name.n--;
-    if (name.n <= domain.n)
-        return slice_ieq(name, domain);
-    return name.p[name.n - domain.n - 1] == '.' && slice_ieq(slice_from(name, name.n - domain.n), domain);
+    return domain_is_within(name, domain);
 }
 
 bool results_claim(struct slice value, struct slice host)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     name_read(value, &name);
-    bool ours = is_within(buf_slice(&name), domain_of(host));
-    buf_close(&name);
-    return ours;
+    return is_within(buf_slice(&name), domain_of(host));
 }
 
 static bool is_plain(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (!isalnum(s.p[i]) && (s.p[i] == 0 || !strchr("-._@+:/", s.p[i])))
-            return false;
-    return s.n > 0;
+    return s.n > 0 && slice_is_alnum(s, "-._@+:/");
 }
 
 void results_property_write(const char *name, struct slice value, struct buf *out)
 {
-    struct buf clean = {0};
+    AUTO_BUF clean = {};
     value = slice_first(value, VALUE_MAX);
     for (size_t i = 0; i < value.n; i++)
         buf_append_byte(&clean, value.p[i] > ' ' && value.p[i] < 0x7f ? value.p[i] : '?');
@@ -69,8 +61,7 @@ void results_property_write(const char *name, struct slice value, struct buf *ou
     if (is_plain(buf_slice(&clean)))
         buf_append_slice(out, buf_slice(&clean));
     else
-        quote_write(out, buf_slice(&clean));
-    buf_close(&clean);
+        buf_append_quoted(out, buf_slice(&clean));
 }
 
 static void result_take(struct slice result, struct sender_verdict *v)
@@ -149,12 +140,10 @@ static unsigned field_judge(struct slice rest, struct slice domain)
 
 static bool field_is_of(const struct header_field *field, struct slice id)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     if (slice_ieq(field->name, SLICE_LITERAL("Authentication-Results")))
         name_read(field->value, &name);
-    bool is_of = buf_len(&name) > 0 && slice_ieq(buf_slice(&name), id);
-    buf_close(&name);
-    return is_of;
+    return buf_len(&name) > 0 && slice_ieq(buf_slice(&name), id);
 }
 
 bool results_authenticate(struct slice header, struct slice id, struct slice domain)

@@ -64,8 +64,7 @@ static void text_end(struct text_scan *s)
 
 void text_scan_free(struct text_scan **p)
 {
-    struct text_scan *s = *p;
-    *p = NULL;
+    struct text_scan *s = PTR_TAKE(*p);
     if (!s)
         return;
     text_end(s);

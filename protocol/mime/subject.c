@@ -8,14 +8,6 @@
  * Linear: blobs that no subj-refwd follows are looked at once. */
 #include "protocol/mime/order.h"
 
-static size_t spaces(struct slice s)
-{
-    size_t n = 0;
-    while (n < s.n && s.p[n] == ' ')
-        n++;
-    return n;
-}
-
 static size_t blob(struct slice s)
 {
     if (s.n == 0 || s.p[0] != '[')
@@ -23,7 +15,7 @@ static size_t blob(struct slice s)
     size_t n = 1;
     while (n < s.n && s.p[n] != '[' && s.p[n] != ']')
         n++;
-    return n < s.n && s.p[n] == ']' ? n + 1 + spaces(slice_from(s, n + 1)) : 0;
+    return n < s.n && s.p[n] == ']' ? n + 1 + slice_span(slice_from(s, n + 1), " ") : 0;
 }
 
 static size_t refwd(struct slice s)
@@ -33,7 +25,7 @@ static size_t refwd(struct slice s)
                                                                                                 : 0;
     if (n == 0)
         return 0;
-    n += spaces(slice_from(s, n));
+    n += slice_span(slice_from(s, n), " ");
     n += blob(slice_from(s, n));
     return n < s.n && s.p[n] == ':' ? n + 1 : 0;
 }
@@ -42,7 +34,7 @@ static size_t refwd(struct slice s)
 static struct slice front_strip(struct slice s, bool *reply)
 {
     for (;;) {
-        s = slice_from(s, spaces(s));
+        s = slice_from(s, slice_span(s, " "));
         size_t blobs = 0, last = 0;
         for (size_t n; (n = blob(slice_from(s, blobs))) > 0; blobs += n)
             last = blobs;
@@ -88,7 +80,7 @@ static void blanks_fold(struct slice in, struct buf *out)
 bool mime_base_subject(struct slice subject, struct buf *out)
 {
     static const struct slice header = SLICE_LITERAL("[fwd:");
-    struct buf text = {0};
+    AUTO_BUF text = {};
     bool reply = false;
     blanks_fold(subject, &text);
     struct slice s = front_strip(end_strip(buf_slice(&text), &reply), &reply);
@@ -98,6 +90,5 @@ bool mime_base_subject(struct slice subject, struct buf *out)
         s = front_strip(end_strip(s, &reply), &reply);
     }
     buf_append_slice(out, s);
-    buf_close(&text);
     return reply;
 }

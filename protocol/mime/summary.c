@@ -187,9 +187,7 @@ static struct slice bare(struct slice id)
 
 bool mime_message_id_is(struct slice summary, struct slice id)
 {
-    struct buf own = {0};
-    bool is = mime_summary_check(summary) == 0 && mime_summary_field(summary, MIME_MESSAGE_ID, &own) &&
-              slice_eq(bare(buf_slice(&own)), bare(id));
-    buf_close(&own);
-    return is;
+    AUTO_BUF own = {};
+    return mime_summary_check(summary) == 0 && mime_summary_field(summary, MIME_MESSAGE_ID, &own) &&
+           slice_eq(bare(buf_slice(&own)), bare(id));
 }

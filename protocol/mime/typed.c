@@ -84,14 +84,6 @@ void text_typed_feed(struct text_typed *t, struct slice folded, struct buf *out)
 
 /* ---- the joined form ---- */
 
-static size_t digits_length(struct slice text)
-{
-    size_t n = 0;
-    while (n < text.n && isdigit(text.p[n]))
-        n++;
-    return n;
-}
-
 /* A point before one or two digits is a decimal point, and a comma with a space separates two numbers. */
 size_t text_separator_length(struct slice typed, size_t at)
 {
@@ -101,7 +93,7 @@ size_t text_separator_length(struct slice typed, size_t at)
         return 0;
     struct slice rest = slice_first(slice_from(typed, at + 2), SEPARATOR_LOOKAHEAD - 2);
     struct slice separator = slice_first(rest, slice_find(rest, TEXT_EDGE));
-    size_t digits = digits_length(slice_from(rest, separator.n + 1));
+    size_t digits = slice_span(slice_from(rest, separator.n + 1), ASCII_DIGITS);
     for (size_t i = 0; digits > 0 && i < sizeof separators / sizeof *separators; i++)
         if (slice_eq(separator, slice_str(separators[i])))
             return separator.p[0] == '.' && digits < 3 ? 0 : separator.n + 2;
@@ -129,7 +121,7 @@ static bool has_number(struct slice joined)
     bool has = false;
 
     for (size_t at = 0; at < joined.n; at++) {
-        size_t n = digits_length(slice_from(joined, at));
+        size_t n = slice_span(slice_from(joined, at), ASCII_DIGITS);
         if (n > 0 && ((at > 0 && is_letter(joined.p[at - 1])) || (at + n < joined.n && is_letter(joined.p[at + n]))))
             return false;
         has |= n >= TEXT_DIGITS_MIN;
@@ -161,7 +153,7 @@ void text_key_forms(struct slice folded, enum text_rule rule, struct buf *typed,
     text_digits_join(form, true, &number);
     struct slice digits = buf_slice(&number);
     bool may_have_prefix =
-        digits.n > 0 && digits.p[0] == TEXT_EDGE && digits_length(slice_from(digits, 1)) >= PHONE_DIGITS_MIN;
+        digits.n > 0 && digits.p[0] == TEXT_EDGE && slice_span(slice_from(digits, 1), ASCII_DIGITS) >= PHONE_DIGITS_MIN;
     if (has_number(digits))
         buf_append_slice(joined, slice_from(digits, may_have_prefix));
     if (rule == TEXT_WORDS || has_punctuation(form))

@@ -5,7 +5,6 @@
 #include "base/hash.h"
 #include "protocol/mime/charset.h"
 #include "protocol/mime/text.h"
-#include "protocol/mime/transfer.h"
 
 /* Opening converters is slow: a header gets this many different charsets, others stay as they are written. */
 enum { WORD_CHARSETS_MAX = 8, WORD_CHARSET_NAME_MAX = 64 };
@@ -150,10 +149,7 @@ static void plain_write(struct decoder *d, struct slice text)
 
 static bool is_gap(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] != ' ' && s.p[i] != '\t' && s.p[i] != '\r' && s.p[i] != '\n')
-            return false;
-    return true;
+    return slice_span(s, " \t\r\n") == s.n;
 }
 
 /* The next "=?" at or behind `at`, or the end. */

@@ -27,10 +27,7 @@ static const char *member(const json_t *object, const char *name)
 
 static bool consists_of(struct slice text, const char *alphabet)
 {
-    for (size_t i = 0; i < text.n; i++)
-        if (!text.p[i] || !strchr(alphabet, text.p[i]))
-            return false;
-    return text.n > 0;
+    return text.n > 0 && slice_span(text, alphabet) == text.n;
 }
 
 /* RFC 6750 section 2.1, and the characters that Microsoft adds. */
@@ -236,7 +233,7 @@ void oauth_xoauth2_write(const char *user, struct slice token, struct buf *out)
 static int failure_describe(long status, const json_t *response, struct err_detail *e)
 {
     static const char *const names[] = {"error", "error_description"};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_printf(&text, "the token endpoint answered with HTTP status %ld%s", status,
                status == 200 ? ", but without a token" : "");
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
@@ -251,7 +248,6 @@ static int failure_describe(long status, const json_t *response, struct err_deta
     if (status == 408 || status == 429 || status >= 500 || slice_eq(error, SLICE_LITERAL("temporarily_unavailable")))
         rc = ERR_UNAVAILABLE;
     err_set(e, rc, "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
-    buf_close(&text);
     return rc;
 }
 
@@ -266,13 +262,12 @@ static int64_t lifetime_s(const json_t *response)
 
 int oauth_response_parse(long status, struct slice body, struct buf *token, int64_t *usable_ms_r, struct err_detail *e)
 {
-    json_t *response = body.n ? json_loadb((const char *)body.p, body.n, 0, NULL) : NULL;
+    json_auto_t *response = json_parse(body, 0);
     struct slice value = slice_str(member(response, "access_token"));
     int rc = status == 200 && is_token(value) ? 0 : failure_describe(status, response, e);
     if (rc == 0) {
         buf_append_slice(token, value);
         *usable_ms_r = lifetime_s(response) * 1000 * 4 / 5;
     }
-    json_decref(response);
     return rc;
 }

@@ -1,9 +1,9 @@
 #include "protocol/pop3/internal.h"
 
+#include "base/format.h"
 #include "base/log.h"
 #include "protocol/request_outcome.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 #define BIT(state) (1u << POP3_##state)
@@ -31,11 +31,8 @@ void pop3_move(struct pop3 *p, enum pop3_state to)
 void pop3_ok(struct pop3 *p, const char *format, ...)
 {
     char text[512];
-    va_list args;
 
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
+    FORMAT_ARGUMENTS(text, format);
     buf_printf(&p->session.out, "+OK %s\r\n", text);
     request_report_of_user(&p->session, REQUEST_SERVED);
 }

@@ -134,12 +134,6 @@ static enum report_disposition disposition_read(struct slice value)
     return slice_ieq(value, SLICE_LITERAL("quarantine")) ? REPORT_DISPOSITION_QUARANTINE : REPORT_DISPOSITION_NONE;
 }
 
-static void name_set(struct buf *name, struct slice value)
-{
-    buf_clear(name);
-    buf_append_slice(name, value);
-}
-
 /* Some reporters send one empty record for a day without mail. */
 static int record_end(struct xml_reader *x)
 {
@@ -154,13 +148,13 @@ static int value_take(struct xml_reader *x, enum element element, struct slice v
 {
     switch (element) {
     case ORG_NAME:
-        name_set(&x->organization, value);
+        buf_set(&x->organization, value);
         break;
     case REPORT_ID:
-        name_set(&x->id, value);
+        buf_set(&x->id, value);
         break;
     case DOMAIN:
-        name_set(&x->domain, value);
+        buf_set(&x->domain, value);
         break;
     case BEGIN:
         x->report->begin_s = time_read(value);

@@ -69,12 +69,10 @@ static bool is_report(const struct mime_record *part, const char *name, const ch
 
 bool report_is_announced(struct slice summary)
 {
-    struct buf subject = {0};
+    AUTO_BUF subject = {};
     mime_summary_field(summary, MIME_SUBJECT, &subject);
-    bool announces =
-        report_subject_matches(buf_slice(&subject)) || contains(slice_first(buf_slice(&subject), SUBJECT_MAX), "DMARC");
-    buf_close(&subject);
-    return announces;
+    return report_subject_matches(buf_slice(&subject)) ||
+           contains(slice_first(buf_slice(&subject), SUBJECT_MAX), "DMARC");
 }
 
 unsigned report_parts_find(struct slice summary, const char *domain, bool announced,
@@ -113,14 +111,12 @@ int report_part_read(struct slice message, const struct report_part *part, struc
                      struct err_detail *e)
 {
     struct transfer decoder;
-    struct buf file = {0};
+    AUTO_BUF file = {};
     transfer_open(&decoder, part->encoding);
     transfer_feed(&decoder, slice_first(slice_from(message, part->at), part->n), &file);
     transfer_end(&decoder, &file);
     transfer_close(&decoder);
-    int rc = report_read(buf_slice(&file), report_r, e);
-    buf_close(&file);
-    return rc;
+    return report_read(buf_slice(&file), report_r, e);
 }
 
 /* ---- the sender ---- */
@@ -135,8 +131,7 @@ static bool author_take(void *arg, const struct mime_address *a)
 {
     struct authors *all = arg;
     struct slice host = slice_first(a->host, REPORT_TEXT_MAX);
-    for (size_t i = 0; i < host.n; i++)
-        all->sender->domain[i] = (char)tolower(host.p[i]);
+    slice_lower(all->sender->domain, host);
     all->sender->domain[host.n] = 0;
     all->is_postmaster = slice_eq(a->mailbox, SLICE_LITERAL("postmaster"));
     return ++all->n < 2;
@@ -144,11 +139,10 @@ static bool author_take(void *arg, const struct mime_address *a)
 
 static void authors_read(struct slice value, struct authors *all)
 {
-    struct buf unfolded = {0};
+    AUTO_BUF unfolded = {};
     header_unfold(value, &unfolded);
     if (!mime_address_each(buf_slice(&unfolded), author_take, all))
         all->n = 2;
-    buf_close(&unfolded);
 }
 
 static bool is_authenticated(const struct sender_verdict *verdict, const char *domain)

@@ -56,8 +56,7 @@ int report_read(struct slice file, struct report *report_r, struct err_detail *e
 void report_close(struct report *r)
 {
     arena_close(&r->arena);
-    mem_free(r->records);
-    r->records = NULL;
+    mem_free(PTR_TAKE(r->records));
 }
 
 bool report_domain_covers(const char *domain, struct slice name)

@@ -2,6 +2,7 @@
 
 #include "base/escape.h"
 #include "base/hash.h"
+#include "base/json_string.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,8 +93,7 @@ struct report_summary *report_summary_new(const struct report_query *query)
 
 void report_summary_free(struct report_summary **sp)
 {
-    struct report_summary *s = *sp;
-    *sp = NULL;
+    struct report_summary *s = PTR_TAKE(*sp);
     if (!s)
         return;
     table_close(&s->sources);
@@ -215,10 +215,7 @@ static json_t *text_json(struct slice text)
 {
     struct buf escaped = {0};
     escape_text(slice_first(text, SHOWN_TEXT_MAX), ESCAPE_LINE, &escaped);
-    buf_append_byte(&escaped, 0);
-    json_t *value = json_string((const char *)buf_slice(&escaped).p);
-    buf_close(&escaped);
-    return value;
+    return json_of_buf(&escaped);
 }
 
 static size_t rows_max(const struct report_summary *s, size_t max)

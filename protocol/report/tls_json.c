@@ -56,7 +56,7 @@ int report_json_read(struct slice json, struct report *r, struct err_detail *e)
     r->type = REPORT_TLS;
     if (json.n > REPORT_JSON_MAX)
         return err_set(e, ERR_TOOBIG, "JSON is larger than %d MiB", REPORT_JSON_MAX >> 20);
-    json_t *root = json_loadb((const char *)json.p, json.n, JSON_DISABLE_EOF_CHECK, &error);
+    json_auto_t *root = json_loadb((const char *)json.p, json.n, JSON_DISABLE_EOF_CHECK, &error);
     if (!root)
         return err_set(e, ERR_PROTOCOL, "invalid JSON in line %d", error.line);
     const json_t *range = json_object_get(root, "date-range"), *policies = json_object_get(root, "policies");
@@ -67,6 +67,5 @@ int report_json_read(struct slice json, struct report *r, struct err_detail *e)
     int rc = json_is_array(policies) ? 0 : err_set(e, ERR_PROTOCOL, "JSON without a list of policies");
     for (size_t i = 0; rc == 0 && i < json_array_size(policies); i++)
         rc = policy_read(json_array_get(policies, i), r, e);
-    json_decref(root);
     return rc;
 }

@@ -31,19 +31,13 @@ static unsigned value_find(struct slice pairs, const char *key, struct slice *va
 
 static bool user_valid(struct slice user)
 {
-    for (size_t i = 0; i < user.n; i++)
-        if (user.p[i] < ' ' || user.p[i] == 0x7f)
-            return false;
-    return user.n <= SASL_USER_MAX;
+    return user.n <= SASL_USER_MAX && !slice_has_control(user);
 }
 
 /* Wider than b64token (RFC 6750 2.1): RFC 6749 A.12 lets a provider issue any printable ASCII. */
 static bool token_valid(struct slice token)
 {
-    for (size_t i = 0; i < token.n; i++)
-        if (token.p[i] <= ' ' || token.p[i] > '~')
-            return false;
-    return token.n <= SASL_TOKEN_MAX;
+    return token.n <= SASL_TOKEN_MAX && slice_is_visible(token, "");
 }
 
 /* auth = "" / "Bearer" 1*SP token */

@@ -2,7 +2,6 @@
 
 #include "base/base64.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "protocol/sasl/bearer.h"
 
 const char *sasl_mechanisms(bool tokens)

@@ -68,7 +68,7 @@ void regex_program_repeat(struct regex_program *p, size_t start, int min, int ma
     if (p->too_large)
         return;
     bool single = size == 1 && code_of(p)[start].op == OP_ATOM;
-    struct buf body = {0};
+    AUTO_BUF body = {};
     buf_append(&body, code_of(p) + start, (size_t)size * sizeof(struct program_instruction));
     buf_truncate(&p->code, start * sizeof(struct program_instruction));
     for (int i = 0; i < min; i++)
@@ -83,7 +83,6 @@ void regex_program_repeat(struct regex_program *p, size_t start, int min, int ma
     }
     if (max < 0)
         append(p, OP_LOOP, -size);
-    buf_close(&body);
 }
 
 /* Until the group ends, the jump after each branch holds the index of the previous one. */

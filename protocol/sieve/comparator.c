@@ -93,12 +93,7 @@ void sieve_captures_unfold(const struct sieve_matching *m, struct slice text, st
 /* The leading digits without leading zeros. */
 static struct slice number_of(struct slice text, uint64_t *steps)
 {
-    size_t from = 0;
-    while (from < text.n && text.p[from] == '0')
-        from++;
-    size_t to = from;
-    while (to < text.n && ascii_is_digit(text.p[to]))
-        to++;
+    size_t from = slice_span(text, "0"), to = slice_span(text, ASCII_DIGITS);
     *steps += to / SIEVE_BYTES_PER_STEP;
     return slice_from(slice_first(text, to), from);
 }

@@ -436,8 +436,7 @@ struct sieve_script *sieve_script_ref(struct sieve_script *script)
 
 void sieve_script_unref(struct sieve_script **script)
 {
-    struct sieve_script *s = *script;
-    *script = NULL;
+    struct sieve_script *s = PTR_TAKE(*script);
     if (s && atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) == 1) {
         arena_close(&s->arena);
         mem_free(s);

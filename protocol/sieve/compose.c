@@ -4,7 +4,6 @@
 #include "base/hash.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/idn.h"
-#include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
 #include "protocol/sieve/message.h"
 #include "protocol/smtp/srs.h"
@@ -37,9 +36,7 @@ static struct slice message_id_take(struct slice *list)
         *list = slice_from(*list, slice_find(*list, '<'));
         if (list->n == 0)
             return *list;
-        size_t n = 1;
-        while (n < list->n && list->p[n] > ' ' && list->p[n] < 0x7f && list->p[n] != '<' && list->p[n] != '>')
-            n++;
+        size_t n = 1 + slice_span_visible(slice_from(*list, 1), "<>");
         struct slice id = slice_first(*list, n + 1);
         *list = slice_from(*list, n);
         if (id.n > 2 && id.n <= MESSAGE_ID_MAX && id.p[id.n - 1] == '>')
@@ -57,7 +54,7 @@ static struct slice original_id(const struct sieve_compose *c)
 static void thread_fields_write(const struct sieve_compose *c, struct buf *out)
 {
     struct slice id = original_id(c), list = original_field(c, "References", sieve_field_raw);
-    struct buf references = {0};
+    AUTO_BUF references = {};
     size_t n = 0;
 
     if (id.n == 0)
@@ -75,7 +72,6 @@ static void thread_fields_write(const struct sieve_compose *c, struct buf *out)
     buf_append_slice(&references, id);
     mime_raw_field_write(SLICE_LITERAL("In-Reply-To"), id, out);
     mime_raw_field_write(SLICE_LITERAL("References"), buf_slice(&references), out);
-    buf_close(&references);
 }
 
 /* ---- common fields ---- */
@@ -85,13 +81,12 @@ static void subject_write(const struct sieve_compose *c, struct slice given, con
                           struct buf *out)
 {
     struct slice original = original_field(c, "Subject", sieve_field_text);
-    struct buf subject = {0};
+    AUTO_BUF subject = {};
 
     if (given.n == 0)
         buf_append_str(&subject, original.n > 0 ? prefix : fallback);
     mime_line_write(given.n > 0 ? given : original, SUBJECT_MAX, &subject);
     mime_text_field_write(SLICE_LITERAL("Subject"), buf_slice(&subject), out);
-    buf_close(&subject);
 }
 
 /* Parses a mailbox that the user may send as. */
@@ -106,9 +101,9 @@ static bool sender_parse(const struct sieve_compose *c, struct slice text, struc
 static void mail_begin(const struct sieve_compose *c, struct slice wanted, struct slice otherwise,
                        struct sieve_mail *mail)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct sieve_mailbox from;
-    struct buf name = {0};
+    AUTO_BUF name = {};
 
     if (!sender_parse(c, wanted, &arena, &from) && !sender_parse(c, otherwise, &arena, &from))
         from = (struct sieve_mailbox){.address = slice_first(c->user, SIEVE_ADDRESS_MAX)};
@@ -118,8 +113,6 @@ static void mail_begin(const struct sieve_compose *c, struct slice wanted, struc
     smtp_date_field_write(c->now_ms, &mail->text);
     smtp_message_id_write(c->now_ms, c->host, &mail->text);
     mime_mailbox_field_write(SLICE_LITERAL("From"), buf_slice(&name), from.address, &mail->text);
-    buf_close(&name);
-    arena_close(&arena);
 }
 
 static void reply_recipient_write(const struct sieve_compose *c, struct buf *out)
@@ -144,7 +137,7 @@ static const char no_reply_fields[] = "Precedence: bulk\r\nX-Auto-Response-Suppr
 /* A :mime reason (RFC 5230 4.4). Only its Content- fields are used. One that does not start with a header is plain text. */
 static void entity_write(struct slice reason, struct buf *out)
 {
-    struct buf lines = {0};
+    AUTO_BUF lines = {};
     struct header_field f;
     bool has_type = false, has_encoding = false;
 
@@ -167,7 +160,6 @@ static void entity_write(struct slice reason, struct buf *out)
                           (body.n > 0 && header_next(entity, &at, &f) && f.line.p == entity.p);
         mime_text_part_write(has_header ? body : entity, out);
     }
-    buf_close(&lines);
 }
 
 void sieve_vacation_write(const struct sieve_compose *c, const struct sieve_vacation *v, struct sieve_mail *mail_r)
@@ -190,13 +182,12 @@ void sieve_vacation_write(const struct sieve_compose *c, const struct sieve_vaca
 
 static void recipients_write(const char *name, struct sieve_strings list, struct buf *out)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
 
     for (size_t i = 0; i < list.count; i++)
         buf_printf(&value, "%s<%.*s>", i ? ", " : "", (int)list.items[i].n, (const char *)list.items[i].p);
     if (list.count > 0)
         mime_raw_field_write(slice_str(name), buf_slice(&value), out);
-    buf_close(&value);
 }
 
 void sieve_notify_write(const struct sieve_compose *c, const struct sieve_notify *n, struct sieve_mail *mail_r)
@@ -208,7 +199,7 @@ void sieve_notify_write(const struct sieve_compose *c, const struct sieve_notify
     recipients_write("Cc", n->cc, out);
     subject_write(c, n->subject, "Notification: ", "Notification: (no subject)", out);
     buf_append_str(&submitted, "auto-notified; owner-email=");
-    quote_write(&submitted, c->user);
+    buf_append_quoted(&submitted, c->user);
     mime_raw_field_write(SLICE_LITERAL("Auto-Submitted"), buf_slice(&submitted), out);
     buf_close(&submitted);
     buf_append_str(out, no_reply_fields);
@@ -232,14 +223,13 @@ static struct slice rejecting_address(const struct sieve_compose *c)
 
 static void explanation_write(const struct sieve_compose *c, struct slice reason, struct buf *out)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     buf_append_str(&text, "Your message to <");
     buf_append_slice(&text, rejecting_address(c));
     buf_append_str(&text, "> was rejected by the recipient's mail filter:\r\n\r\n");
     buf_append_slice(&text, reason);
     mime_text_part_write(buf_slice(&text), out);
-    buf_close(&text);
 }
 
 /* RFC 8098 3, and RFC 6533 6 for an address that is not ASCII. */
@@ -247,7 +237,7 @@ static void disposition_write(const struct sieve_compose *c, struct buf *out)
 {
     struct slice id = original_id(c), address = rejecting_address(c);
     bool ascii = idn_is_ascii(address);
-    struct buf recipient = {0};
+    AUTO_BUF recipient = {};
 
     buf_append_str(out, ascii ? "Content-Type: message/disposition-notification\r\n"
                               : "Content-Type: message/global-disposition-notification\r\n"
@@ -259,14 +249,13 @@ static void disposition_write(const struct sieve_compose *c, struct buf *out)
     if (id.n > 0)
         mime_raw_field_write(SLICE_LITERAL("Original-Message-ID"), id, out);
     buf_append_str(out, "Disposition: automatic-action/MDN-sent-automatically; deleted\r\n");
-    buf_close(&recipient);
 }
 
 /* Only the header goes back, so that a rejection cannot carry someone else's content to a third party. */
 static void returned_header_write(const struct sieve_compose *c, struct buf *out)
 {
     struct slice header = sieve_message_header(c->message);
-    struct buf fields = {0};
+    AUTO_BUF fields = {};
     struct header_field f;
 
     for (size_t at = 0; header_next(header, &at, &f) && at <= RETURNED_HEADER_MAX;)
@@ -276,7 +265,6 @@ static void returned_header_write(const struct sieve_compose *c, struct buf *out
                             ? "Content-Type: text/rfc822-headers\r\n\r\n"
                             : "Content-Type: message/global-headers\r\nContent-Transfer-Encoding: 8bit\r\n\r\n");
     buf_append_slice(out, buf_slice(&fields));
-    buf_close(&fields);
 }
 
 void sieve_reject_write(const struct sieve_compose *c, struct slice reason, struct sieve_mail *mail_r)
@@ -307,7 +295,7 @@ void sieve_reject_write(const struct sieve_compose *c, struct slice reason, stru
 
 void sieve_reject_reply_write(struct slice reason, size_t max, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     mime_line_write(reason, max, &line);
     struct slice text = buf_slice(&line);
@@ -315,7 +303,6 @@ void sieve_reject_reply_write(struct slice reason, size_t max, struct buf *out)
         text = SLICE_LITERAL("Message rejected by the recipient's mail filter");
     for (size_t i = 0; i < text.n; i++)
         buf_append_byte(out, text.p[i] == '\t' ? ' ' : text.p[i]);
-    buf_close(&line);
 }
 
 /* ---- redirect ---- */

@@ -3,7 +3,6 @@
 #include "base/percent.h"
 #include "base/utf8.h"
 #include "protocol/mime/address.h"
-#include "protocol/mime/param.h"
 #include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
 #include "protocol/sieve/sieve.h"
@@ -25,7 +24,7 @@ struct mailbox_parser {
 static bool mailbox_take(void *arg, const struct mime_address *a)
 {
     struct mailbox_parser *p = arg;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct smtp_path path;
     size_t used = 0;
 
@@ -33,13 +32,12 @@ static bool mailbox_take(void *arg, const struct mime_address *a)
     if (!p->valid)
         return false;
     buf_append_byte(&text, '<');
-    mime_addr_spec_write(a->mailbox, mime_lower(p->arena, a->host), &text);
+    mime_addr_spec_write(a->mailbox, arena_lower(p->arena, a->host), &text);
     buf_append_byte(&text, '>');
     p->valid =
         smtp_path_parse(buf_slice(&text), SMTP_PATH_FORWARD, &path, &used) == SMTP_PATH_OK && used == buf_len(&text);
     p->mailbox->address = arena_copy(p->arena, slice_make(path.address, path.n));
     p->mailbox->name = arena_copy(p->arena, a->name);
-    buf_close(&text);
     return p->valid;
 }
 

@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "protocol/mime/summary.h"
-#include "protocol/mime/compose.h"
 #include "protocol/sieve/message.h"
 #include "protocol/smtp/srs.h"
 

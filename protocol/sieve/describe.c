@@ -3,6 +3,7 @@
 
 #include "base/escape.h"
 #include "base/hash.h"
+#include "base/json_string.h"
 #include "base/utf8.h"
 
 #include <jansson.h>
@@ -102,18 +103,15 @@ void sieve_origin_describe(const struct sieve_origin *origin, struct buf *out)
 static json_t *text_json(struct slice text)
 {
     struct buf valid = {0};
-    for (size_t at = 0; at < text.n;) {
+    while (text.n > 0) {
         int32_t code;
-        int n = text.p[at] ? utf8_step(text.p + at, text.n - at, &code) : UTF8_INVALID;
-        if (n > 0)
-            buf_append(&valid, text.p + at, (size_t)n);
+        struct slice character = utf8_take(&text, &code);
+        if (code > 0)
+            buf_append_slice(&valid, character);
         else
             utf8_append_replacement(&valid);
-        at += n > 0 ? (size_t)n : 1;
     }
-    json_t *json = json_stringn_nocheck(text.n ? (const char *)buf_slice(&valid).p : "", buf_len(&valid));
-    buf_close(&valid);
-    return json;
+    return json_of_buf(&valid);
 }
 
 static json_t *optional_json(struct slice text)

@@ -47,14 +47,13 @@ static void arguments_read(struct reader *in, struct arena *a, struct sieve_op *
 static void keys_prepare(struct sieve_op *op, struct arena *a)
 {
     const struct sieve_arg *arg = sieve_op_arg(op, SLOT_KEYS);
-    struct buf keys = {0};
+    AUTO_BUF keys = {};
     struct err_detail e;
     size_t regex_memory = 0;
     for (size_t i = 0; i < arg->count; i++, regex_memory = 0)
         ENSURE(sieve_keys_prepare(op->matching, arg->items[i], a, &regex_memory, &keys, &e) == 0);
     op->matching->keys = (const struct sieve_key *)arena_copy(a, buf_slice(&keys)).p;
     op->matching->key_count = (uint32_t)(buf_len(&keys) / sizeof(struct sieve_key));
-    buf_close(&keys);
 }
 
 static struct sieve_script *script_new(struct slice operation, enum sieve_task task)
@@ -134,8 +133,7 @@ static int input_read(void *arg, uint64_t at, struct slice *bytes_r)
 
 static struct slice string_keep(struct reader *in, struct buf *to)
 {
-    buf_clear(to);
-    buf_append_slice(to, read_bytes(in, SIZE_MAX));
+    buf_set(to, read_bytes(in, SIZE_MAX));
     return buf_slice(to);
 }
 

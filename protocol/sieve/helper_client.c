@@ -44,7 +44,7 @@ static uint64_t header_version(const struct sieve_run *run)
 
 static void task_write(struct sieve_run *run, const struct sieve_op *op, enum sieve_task task, struct buf *out)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (task == TASK_TEST && run->helper.header_version != header_version(run)) {
         sieve_view_header_write(run->view, run->view->edits, &text);
         buf_put_u8(out, SECTION_HEADER);
@@ -57,7 +57,6 @@ static void task_write(struct sieve_run *run, const struct sieve_op *op, enum si
     buf_put_u8(out, sieve_by_operator(run));
     buf_put_u32(out, run->loop_count ? run->loops[run->loop_count - 1].part : 0);
     buf_put_bytes(out, buf_slice(&text));
-    buf_close(&text);
 }
 
 static void request_write(struct sieve_run *run, const struct sieve_op *op, enum sieve_task task, struct buf *out)
@@ -106,8 +105,7 @@ bool sieve_helper_reply_is_valid(struct slice reply)
 static void result_take(struct sieve_run *run, const struct sieve_op *op, enum sieve_task task, const struct reply *r)
 {
     if (task == TASK_EXTRACT) {
-        buf_clear(&run->window);
-        buf_append_slice(&run->window, r->text);
+        buf_set(&run->window, r->text);
     } else if (op->matching && op->matching->captures && sieve_frame(run)->script->reads_match_values) {
         sieve_match_values_set(run, task == TASK_MATCH ? run->progress.match.value : r->text, &r->captures);
     }

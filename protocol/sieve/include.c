@@ -13,7 +13,7 @@ static bool include_compile(struct sieve_compiler *c, struct sieve_op *op)
     struct slice name = arg->items[0];
     if (arg->fragments)
         return sieve_compile_fail(c, arg->positions[0], "the name of an included script cannot contain variables");
-    if (name.n == 0 || name.n > SCRIPT_NAME_MAX || !sieve_text_printable(name))
+    if (name.n == 0 || name.n > SCRIPT_NAME_MAX || !utf8_is_line(name))
         return sieve_compile_fail(c, arg->positions[0], "\"%.*s\" is not a valid script name", SHOWN(name));
     sieve_reference_add(c, op,
                         (struct sieve_reference){.kind = SIEVE_REFERENCE_INCLUDE,

@@ -5,6 +5,8 @@
  * the shortest captures, as RFC 5229 3.2 asks. */
 #include "protocol/sieve/key.h"
 
+#include "base/arena_take.h"
+
 enum {
     MARKS_MAX = 3,                           /* combining marks that "?" matches with their base character */
     UNICODE_UNIT_MAX = 4 + 2 * MARKS_MAX,    /* bytes that "?" can match */
@@ -43,8 +45,7 @@ static struct sieve_key key_fold(const struct sieve_matching *m, struct slice te
     } else {
         sieve_fold(m, text, true, &folded, &steps);
     }
-    key.text = arena_copy(arena, buf_slice(&folded));
-    buf_close(&folded);
+    key.text = arena_take(arena, &folded);
     buf_close(&wildcards);
     return key;
 }

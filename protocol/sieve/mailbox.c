@@ -12,7 +12,7 @@ enum { REPAIRED_BYTES_MAX = 1000, REPAIRED_LEVELS_MAX = 20 }; /* what the store 
 
 static bool name_valid(struct slice name)
 {
-    return name.n > 0 && name.n <= NAME_MAX_BYTES && sieve_text_printable(name);
+    return name.n > 0 && name.n <= NAME_MAX_BYTES && utf8_is_line(name);
 }
 
 /* use-attr-ext = "\" atom (RFC 6154 6) */
@@ -62,12 +62,10 @@ static void level_repair(struct slice level, struct buf *out)
 {
     if (level.n == 0 || slice_eq(level, SLICE_LITERAL(".")) || slice_eq(level, SLICE_LITERAL("..")))
         level = SLICE_LITERAL("_");
-    for (size_t at = 0; at < level.n;) {
+    while (level.n > 0) {
         int32_t code;
-        int n = utf8_step(level.p + at, level.n - at, &code);
-        struct slice character = slice_make(level.p + at, n > 0 ? (size_t)n : 1);
-        buf_append_slice(out, sieve_text_printable(character) ? character : SLICE_LITERAL("_"));
-        at += character.n;
+        struct slice character = utf8_take(&level, &code);
+        buf_append_slice(out, utf8_is_control(code) ? SLICE_LITERAL("_") : character);
     }
 }
 

@@ -55,7 +55,7 @@ static bool relation_compile(struct sieve_compiler *c, const struct sieve_arg *a
 static bool keys_compile(struct sieve_compiler *c, const struct sieve_arg *arg, struct sieve_matching *m)
 {
     struct arena *arena = arg->fragments ? &c->temporary : &c->script->arena;
-    struct buf keys = {0};
+    AUTO_BUF keys = {};
     struct err_detail e;
     bool ok = true;
     for (size_t i = 0; ok && i < arg->count; i++)
@@ -65,7 +65,6 @@ static bool keys_compile(struct sieve_compiler *c, const struct sieve_arg *arg, 
         m->keys = (const struct sieve_key *)arena_copy(arena, buf_slice(&keys)).p;
         m->key_count = (uint32_t)(buf_len(&keys) / sizeof *m->keys);
     }
-    buf_close(&keys);
     return ok;
 }
 

@@ -17,7 +17,7 @@ static int field_cmp(const void *a, const void *b)
 /* cut: the header goes on after `text`, so its last field may be incomplete. The caller holds the lock, if it is shared yet. */
 static void header_index(struct sieve_header *h, struct sieve_cache *cache, struct slice text, bool cut)
 {
-    struct buf fields = {0};
+    AUTO_BUF fields = {};
     struct sieve_field f = {.cache = cache};
     size_t at = 0;
 
@@ -34,7 +34,6 @@ static void header_index(struct sieve_header *h, struct sieve_cache *cache, stru
     for (size_t i = 0; i < h->n; i++)
         h->by_name[i] = &h->fields[i];
     qsort(h->by_name, h->n, sizeof(const struct sieve_field *), field_cmp);
-    buf_close(&fields);
 }
 
 /* The position of the first field whose name compares to `name` as `least` or above. */
@@ -204,9 +203,7 @@ struct sieve_message *sieve_message_new(struct slice header, uint64_t size, stru
 
 void sieve_message_free(struct sieve_message **mp)
 {
-    struct sieve_message *m = *mp;
-
-    *mp = NULL;
+    struct sieve_message *m = PTR_TAKE(*mp);
     if (!m)
         return;
     cache_free(m->cache);

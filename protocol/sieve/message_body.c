@@ -278,9 +278,7 @@ void sieve_body_skip(struct sieve_body *b)
 
 void sieve_body_free(struct sieve_body **bp)
 {
-    struct sieve_body *b = *bp;
-
-    *bp = NULL;
+    struct sieve_body *b = PTR_TAKE(*bp);
     if (!b)
         return;
     decoders_close(b);

@@ -100,7 +100,7 @@ static int part_check(struct sieve_view *v, uint32_t part, const char **hidden_r
     int status = sieve_part_header(v, part, &h);
     if (status)
         return status;
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     struct mime_value type = content_type_parse(h, &scratch);
     if (h->cut)
         *hidden_r = sieve_part_limits[part == 0 ? PART_LIMIT_HEADER : PART_LIMIT_PART_HEADERS];
@@ -110,7 +110,6 @@ static int part_check(struct sieve_view *v, uint32_t part, const char **hidden_r
         *hidden_r = leaf_check(r, &type);
     else if (r->kind == MIME_MULTIPART)
         status = multipart_check(v, part, boundary_of(&type), hidden_r);
-    arena_close(&scratch);
     return status;
 }
 

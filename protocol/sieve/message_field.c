@@ -107,7 +107,7 @@ static void addresses_decode(struct sieve_decoded *d, struct arena *a)
 /* RFC 2047 words are not allowed in parameters, but many clients write file names so. */
 static void mime_decode(struct sieve_decoded *d, struct arena *a)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     mime_value_parse(d->raw, a, &d->mime);
     for (size_t i = 0; i < d->mime.n; i++) {
@@ -121,7 +121,6 @@ static void mime_decode(struct sieve_decoded *d, struct arena *a)
         mime_param_decode(p->value, &text);
         p->value = arena_copy(a, buf_slice(&text));
     }
-    buf_close(&text);
 }
 
 static void date_decode(struct sieve_decoded *d, struct arena *a)
@@ -185,10 +184,7 @@ bool sieve_field_date(const struct sieve_field *f, int64_t *unix_seconds_r, int 
 
 bool sieve_field_name_valid(struct slice name)
 {
-    for (size_t i = 0; i < name.n; i++)
-        if (name.p[i] < 33 || name.p[i] > 126 || name.p[i] == ':')
-            return false;
-    return name.n > 0;
+    return name.n > 0 && slice_is_visible(name, ":");
 }
 
 bool sieve_field_value_valid(struct slice value)

@@ -44,9 +44,7 @@ struct sieve_view *sieve_view_new(const struct sieve_message *m, struct sieve_re
 
 void sieve_view_free(struct sieve_view **vp)
 {
-    struct sieve_view *v = *vp;
-
-    *vp = NULL;
+    struct sieve_view *v = PTR_TAKE(*vp);
     if (!v)
         return;
     arena_close(&v->cache.arena);
@@ -203,13 +201,12 @@ int sieve_view_field_add(struct sieve_view *v, struct slice name, struct slice v
     if (!v->added)
         v->added = arena_alloc(&v->cache.arena, SIEVE_ADDED_FIELDS_MAX * sizeof(*v->added));
     struct sieve_added *a = &v->added[v->added_n++];
-    struct buf line = {0};
+    AUTO_BUF line = {};
     size_t at = 0;
     *a = (struct sieve_added){.field.cache = &v->cache, .last = last, .added_at = ++v->edits};
     mime_text_field_write(name, value, &line);
     ENSURE(header_next(arena_copy(&v->cache.arena, buf_slice(&line)), &at, &a->field.source));
     v->size += buf_len(&line);
-    buf_close(&line);
     return 0;
 }
 

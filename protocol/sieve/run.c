@@ -151,8 +151,7 @@ static void run_finish(struct sieve_run *run)
 
 static void stage_flags_restore(struct sieve_run *run)
 {
-    buf_clear(&run->flags);
-    buf_append_slice(&run->flags, run->stage.flags);
+    buf_set(&run->flags, run->stage.flags);
 }
 
 /* Undoes the stage because of run->fault. It then ends like an empty script. */
@@ -366,8 +365,7 @@ const struct sieve_result *sieve_run_result(const struct sieve_run *run)
 
 void sieve_run_free(struct sieve_run **run_p)
 {
-    struct sieve_run *run = *run_p;
-    *run_p = NULL;
+    struct sieve_run *run = PTR_TAKE(*run_p);
     if (!run)
         return;
     sieve_body_free(&run->body);

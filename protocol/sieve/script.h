@@ -6,6 +6,7 @@
 #define SIEVE_SCRIPT_H
 
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "protocol/sieve/sieve.h"
 
 #include <stdarg.h>
@@ -228,34 +229,12 @@ struct slice sieve_text_cut(struct slice text, size_t max);
 #define SHOWN(text) (int)sieve_text_cut(text, 60).n, (text).n ? (const char *)(text).p : ""
 void sieve_error_format(struct sieve_error *error_r, struct sieve_position at, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
-/* Valid UTF-8 without C0 and C1 controls, DEL, and line or paragraph separators. */
-bool sieve_text_printable(struct slice text);
 /* An IMAP atom (RFC 9051 9). */
 bool sieve_text_is_atom(struct slice text);
 /* Removes the next word from the text. Words are separated by spaces. Empty at the end. */
 struct slice sieve_word_take(struct slice *text);
 /* A key of the stated size that identifies this list of strings. */
 void sieve_text_hash(const struct slice *texts, size_t count, uint8_t hash_r[SIEVE_HASH_SIZE]);
-
-static inline bool ascii_is_digit(int c)
-{
-    return c >= '0' && c <= '9';
-}
-
-static inline bool ascii_is_letter(int c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
-static inline uint8_t ascii_lower(uint8_t c)
-{
-    return c >= 'A' && c <= 'Z' ? (uint8_t)(c + ('a' - 'A')) : c;
-}
-
-static inline uint8_t ascii_upper(uint8_t c)
-{
-    return c >= 'a' && c <= 'z' ? (uint8_t)(c - ('a' - 'A')) : c;
-}
 
 static inline bool utf8_is_continuation(uint8_t c)
 {

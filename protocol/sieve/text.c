@@ -3,7 +3,6 @@
 
 #include "base/escape.h"
 #include "base/hash.h"
-#include "base/utf8.h"
 
 #include <stdio.h>
 
@@ -21,42 +20,23 @@ void sieve_error_format(struct sieve_error *error_r, struct sieve_position at, c
 {
     char raw[2 * sizeof error_r->text];
     vsnprintf(raw, sizeof raw, format, args);
-    struct buf escaped = {0};
+    AUTO_BUF escaped = {};
     escape_text(slice_str(raw), ESCAPE_LINE, &escaped);
     struct slice text = sieve_text_cut(buf_slice(&escaped), sizeof error_r->text - 1);
     *error_r = (struct sieve_error){.line = at.line, .column = at.column};
     if (text.n > 0)
         memcpy(error_r->text, text.p, text.n);
-    buf_close(&escaped);
-}
-
-bool sieve_text_printable(struct slice text)
-{
-    for (size_t at = 0; at < text.n;) {
-        int32_t code = text.p[at];
-        int n = code < 0x80 ? 1 : utf8_step(text.p + at, text.n - at, &code);
-        if (n <= 0 || code < ' ' || (code >= 0x7f && code <= 0x9f) || code == 0x2028 || code == 0x2029)
-            return false;
-        at += (size_t)n;
-    }
-    return true;
 }
 
 bool sieve_text_is_atom(struct slice text)
 {
-    for (size_t i = 0; i < text.n; i++)
-        if (text.p[i] <= ' ' || text.p[i] >= 0x7f || strchr("(){%*\"\\]", text.p[i]))
-            return false;
-    return text.n > 0;
+    return text.n > 0 && slice_is_visible(text, "(){%*\"\\]");
 }
 
 struct slice sieve_word_take(struct slice *text)
 {
-    while (text->n > 0 && text->p[0] == ' ')
-        *text = slice_from(*text, 1);
-    struct slice word = slice_first(*text, slice_find(*text, ' '));
-    *text = slice_from(*text, word.n);
-    return word;
+    slice_take(text, slice_span(*text, " "));
+    return slice_take(text, slice_find(*text, ' '));
 }
 
 void sieve_text_hash(const struct slice *texts, size_t count, uint8_t hash_r[SIEVE_HASH_SIZE])

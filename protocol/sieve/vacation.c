@@ -40,7 +40,7 @@ static struct slice unexpanded(const struct sieve_op *op, unsigned slot)
 static void key_make(struct sieve_run *run, const struct sieve_op *op, uint8_t key_r[SIEVE_HASH_SIZE])
 {
     char original[SRS_ADDRESS_MAX];
-    struct slice sender = mime_lower(&run->scratch, srs_original(run->env.from, original));
+    struct slice sender = arena_lower(&run->scratch, srs_original(run->env.from, original));
     const struct slice named[] = {sender, sieve_string(run, SLOT_HANDLE)};
     const struct slice derived[] = {sender, unexpanded(op, SLOT_REASON), unexpanded(op, SLOT_SUBJECT),
                                     unexpanded(op, SLOT_FROM), slice_str(sieve_op_has(op, SLOT_MIME) ? "mime" : "")};

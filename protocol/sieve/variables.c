@@ -228,8 +228,7 @@ static enum sieve_outcome assign(struct sieve_run *run, const struct sieve_op *o
         !sieve_op_has(op, SLOT_LENGTH) && (run->progress.truncated || (sieve_tainted(run) && text.n > value_max(run)));
     text = sieve_text_cut(text, value_max(run));
     struct buf *value = sieve_variable(run, op->operand);
-    buf_clear(value);
-    buf_append_slice(value, text);
+    buf_set(value, text);
     case_change((uint8_t *)buf_slice(value).p, text.n, sieve_op_tag(op, SLOT_CASE));
     case_change((uint8_t *)buf_slice(value).p, text.n > 0, sieve_op_tag(op, SLOT_FIRST_CASE));
     if (sieve_op_has(op, SLOT_QUOTE))

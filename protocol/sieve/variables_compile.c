@@ -15,10 +15,7 @@ struct reference {
 static size_t name_length(struct slice text)
 {
     bool number = text.n > 0 && ascii_is_digit(text.p[0]);
-    size_t n = 0;
-    while (n < text.n && (ascii_is_digit(text.p[n]) || (!number && (ascii_is_letter(text.p[n]) || text.p[n] == '_'))))
-        n++;
-    return n;
+    return number ? slice_span(text, ASCII_DIGITS) : slice_span_alnum(text, "_");
 }
 
 /* Returns the length of [namespace] variable-name at the start of the text, or 0. */
@@ -153,7 +150,7 @@ static void fragments_set(struct sieve_compiler *c, struct sieve_arg *arg, size_
 
 bool sieve_fragments_compile(struct sieve_compiler *c, struct sieve_arg *arg)
 {
-    struct buf fragments = {0};
+    AUTO_BUF fragments = {};
     bool ok = true;
     for (size_t i = 0; ok && sieve_enabled(c, EXT_VARIABLES) && i < arg->count; i++) {
         buf_clear(&fragments);
@@ -161,7 +158,6 @@ bool sieve_fragments_compile(struct sieve_compiler *c, struct sieve_arg *arg)
         if (buf_len(&fragments) > 0)
             fragments_set(c, arg, i, buf_slice(&fragments));
     }
-    buf_close(&fragments);
     return ok;
 }
 

@@ -239,11 +239,10 @@ struct smtp_client *smtp_client_new(const struct smtp_client_config *config, con
 
 void smtp_client_free(struct smtp_client **p)
 {
-    struct smtp_client *c = *p;
+    struct smtp_client *c = PTR_TAKE(*p);
 
     if (!c)
         return;
-    *p = NULL;
     client_mail_free(c);
     mem_wipe(c->password, strlen(c->password));
     mem_free(c->password);

@@ -166,7 +166,7 @@ void client_mail_command(struct smtp_client *c)
 /* RFC 3461 5.2.1: what NOTIFY is sent on for has an original address, too. */
 static void dsn_params_write(struct smtp_client *c, const struct smtp_client_recipient *r)
 {
-    struct buf plain = {0};
+    AUTO_BUF plain = {};
 
     if (r->orcpt.n > 0) {
         buf_append_slice(&plain, r->orcpt);
@@ -175,7 +175,6 @@ static void dsn_params_write(struct smtp_client *c, const struct smtp_client_rec
         buf_append_slice(&plain, r->address);
     }
     smtp_rcpt_dsn_write(r->notify, buf_slice(&plain), c->mail.utf8, &c->out);
-    buf_close(&plain);
 }
 
 void client_rcpt_command(struct smtp_client *c, size_t at)

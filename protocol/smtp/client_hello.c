@@ -87,7 +87,7 @@ static void ready(struct smtp_client *c)
 
 static void plain_response(const struct smtp_client *c, struct buf *out)
 {
-    struct buf message = {0};
+    AUTO_BUF message = {};
 
     buf_append_byte(&message, 0);
     buf_append_str(&message, c->user);
@@ -95,7 +95,6 @@ static void plain_response(const struct smtp_client *c, struct buf *out)
     buf_append_str(&message, c->password);
     base64_encode(buf_slice(&message), out);
     mem_wipe(message.base, message.cap);
-    buf_close(&message);
 }
 
 /* TLS is decided: log in if we are to. */

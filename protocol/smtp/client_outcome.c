@@ -1,6 +1,7 @@
 #include "protocol/smtp/client_internal.h"
 
-#include <stdarg.h>
+#include "base/format.h"
+
 #include <stdio.h>
 
 /* What a code says when no enhanced one stands beside it (RFC 3463); a guess at more would mislead. */
@@ -33,11 +34,8 @@ void client_outcome_local(struct smtp_outcome *o, enum smtp_outcome_kind kind, c
                           ...)
 {
     char text[sizeof(o->text)];
-    va_list args;
 
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
+    FORMAT_ARGUMENTS(text, format);
     *o = (struct smtp_outcome){.kind = kind};
     snprintf(o->enhanced, sizeof(o->enhanced), "%s", enhanced);
     client_text_copy(slice_str(text), o->text, sizeof(o->text));

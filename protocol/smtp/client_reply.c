@@ -6,11 +6,6 @@
 
 #include <stdio.h>
 
-static bool is_control(int32_t c)
-{
-    return c < 0x20 || (c >= 0x7f && c < 0xa0) || c == 0x2028 || c == 0x2029;
-}
-
 size_t client_text_copy(struct slice text, char *out, size_t max)
 {
     size_t n = 0;
@@ -19,7 +14,7 @@ size_t client_text_copy(struct slice text, char *out, size_t max)
         int32_t code = 0;
         int step = utf8_step(text.p + i, text.n - i, &code);
         size_t taken = step > 0 ? (size_t)step : 1;
-        bool plain = step > 0 && !is_control(code);
+        bool plain = step > 0 && !utf8_is_control(code);
 
         if (n + (plain ? taken : 1) >= max)
             break;
@@ -35,32 +30,18 @@ size_t client_text_copy(struct slice text, char *out, size_t max)
     return n;
 }
 
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
-
-static size_t digits(struct slice s)
-{
-    size_t n = 0;
-
-    while (n < s.n && is_digit(s.p[n]))
-        n++;
-    return n;
-}
-
 /* status-code ::= class "." subject "." detail (RFC 2034 3, RFC 3463 2). Returns its octets, 0: none. */
 static size_t enhanced_length(struct slice line)
 {
     size_t at = 2, n;
 
-    if (line.n < 5 || !is_digit(line.p[0]) || line.p[1] != '.')
+    if (line.n < 5 || !ascii_is_digit(line.p[0]) || line.p[1] != '.')
         return 0;
-    n = digits(slice_from(line, at));
+    n = slice_span(slice_from(line, at), ASCII_DIGITS);
     at += n;
     if (n < 1 || n > 3 || at >= line.n || line.p[at] != '.')
         return 0;
-    n = digits(slice_from(line, ++at));
+    n = slice_span(slice_from(line, ++at), ASCII_DIGITS);
     at += n;
     if (n < 1 || n > 3 || (at < line.n && line.p[at] != ' '))
         return 0;
@@ -103,7 +84,7 @@ static enum client_read line_take(struct client_reader *r, struct slice line, st
         r->reply = (struct client_reply){0};
         r->lines = 0;
     }
-    if (line.n < 3 || digits(slice_first(line, 3)) != 3 || line.p[0] < '2' || line.p[0] > '5' ||
+    if (line.n < 3 || slice_span(slice_first(line, 3), ASCII_DIGITS) != 3 || line.p[0] < '2' || line.p[0] > '5' ||
         (line.n > 3 && line.p[3] != ' ' && line.p[3] != '-'))
         return CLIENT_READ_BAD;
     int code = (line.p[0] - '0') * 100 + (line.p[1] - '0') * 10 + (line.p[2] - '0');

@@ -1,8 +1,6 @@
 /* The table of commands, and those that need no file of their own. */
 #include "protocol/smtp/internal.h"
 
-#include <ctype.h>
-
 enum command_flag {
     WANTS_HELLO = 1, /* LMTP: 503 before LHLO, as an SMTP client would misread the replies to DATA */
     WANTS_LOGIN = 2, /* submission: 530 before AUTH, except for relay.networks */

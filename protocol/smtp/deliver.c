@@ -1,4 +1,5 @@
 /* DATA and BDAT, the checks of a whole message, and its delivery. */
+#include "base/format.h"
 #include "base/order.h"
 #include "protocol/smtp/internal.h"
 
@@ -7,7 +8,6 @@
 #include "protocol/request_outcome.h"
 #include "protocol/smtp/submit.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -60,11 +60,8 @@ __attribute__((format(printf, 4, 5))) static void message_refuse(struct smtp *m,
 {
     size_t n = m->kind == SMTP_LMTP ? m->tx.recipient_n : 1, said = buf_len(&m->session.out);
     char text[512 + SMTP_ADDRESS_MAX];
-    va_list args;
 
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
+    FORMAT_ARGUMENTS(text, format);
     for (size_t i = 0; i < n; i++)
         smtp_reply(m, code, enhanced, "%s", text);
     smtp_refusal_tell(m, said, smtp_recipients_named(m), m->tx.recipient_n);

@@ -73,13 +73,12 @@ static void folded_put(struct slice text, size_t column, const char *indent, str
 
 static void field_put(const struct writer *w, const char *name, struct slice value)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     text_put(w, value, &text);
     buf_printf(w->out, "%s: ", name);
     folded_put(buf_slice(&text), strlen(name) + 2, "\t", w->out);
     buf_append_str(w->out, "\r\n");
-    buf_close(&text);
 }
 
 static void date_put(const struct writer *w, const char *name, int64_t ms)
@@ -122,7 +121,7 @@ static void reference_put(const struct writer *w)
 {
     struct slice header = slice_first(w->dsn->original, header_length(w->dsn->original));
     struct header_field field;
-    struct buf id = {0};
+    AUTO_BUF id = {};
     size_t at = 0;
 
     while (header_next(header, &at, &field)) {
@@ -138,7 +137,6 @@ static void reference_put(const struct writer *w)
     if (fine)
         buf_printf(w->out, "In-Reply-To: %.*s\r\nReferences: %.*s\r\n", (int)s.n, (const char *)s.p, (int)s.n,
                    (const char *)s.p);
-    buf_close(&id);
 }
 
 static void header_put(const struct writer *w)
@@ -190,7 +188,7 @@ enum { ACTION_N = sizeof(actions) / sizeof(actions[0]) };
 
 static void person_recipient_put(const struct writer *w, const struct dsn_recipient *r)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     buf_append_str(w->out, "\r\n  ");
     address_put(w, r->address);
@@ -216,7 +214,6 @@ static void person_recipient_put(const struct writer *w, const struct dsn_recipi
         mime_date_write(r->will_retry_until_ms, 0, w->out);
         buf_append_str(w->out, ".\r\n");
     }
-    buf_close(&text);
 }
 
 static void person_part_put(const struct writer *w)
@@ -248,35 +245,32 @@ static void person_part_put(const struct writer *w)
 /* "rfc822; a@b", or "utf-8; …" as the notice can hold it (RFC 6533 3). */
 static void typed_address_put(const struct writer *w, const char *name, struct slice typed)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     bool raw = w->dsn->utf8 || !slice_istarts(typed, SLICE_LITERAL("utf-8;"));
 
     if (raw || !smtp_orcpt_write(typed, false, &text))
         buf_append_slice(&text, typed);
     field_put(w, name, buf_slice(&text));
-    buf_close(&text);
 }
 
 static void recipient_field_put(const struct writer *w, const char *name, struct slice address)
 {
-    struct buf typed = {0};
+    AUTO_BUF typed = {};
 
     buf_append_str(&typed, idn_is_ascii(address) ? "rfc822;" : "utf-8;");
     buf_append_slice(&typed, address);
     typed_address_put(w, name, buf_slice(&typed));
-    buf_close(&typed);
 }
 
 static void named_put(const struct writer *w, const char *name, const char *type, int code, struct slice value)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     buf_printf(&text, "%s; ", type);
     if (code)
         buf_printf(&text, "%d ", code);
     buf_append_slice(&text, value);
     field_put(w, name, buf_slice(&text));
-    buf_close(&text);
 }
 
 static void status_recipient_put(const struct writer *w, const struct dsn_recipient *r)

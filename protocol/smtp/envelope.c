@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/probe_account.h"
+#include "base/split.h"
 #include "base/unzeroed.h"
 #include "protocol/mime/idn.h"
 #include "protocol/smtp/link.h"
@@ -241,9 +242,8 @@ static void recipient_add(struct smtp_transaction *t, const struct candidate *c,
     if (r->kind == RECIPIENT_FOREIGN)
         added->foreign_all[added->foreign_all_n++] = foreign_add(t, address, orcpt, c->params.notify);
     for (unsigned i = 0; i < r->foreign_n && rest.n > 0; i++) {
-        struct slice target = slice_first(rest, slice_find(rest, 0));
+        struct slice target = split_next(&rest, 0);
         added->foreign_all[added->foreign_all_n++] = foreign_add(t, target, orcpt, c->params.notify);
-        rest = slice_from(rest, target.n + 1);
     }
     for (size_t i = foreign_first; r->kind != RECIPIENT_FOREIGN && i < t->foreign_n; i++) {
         t->foreign[i].via = slice_str(added->address);
@@ -423,8 +423,7 @@ static void recipient_answer(struct smtp *m, const struct candidate *c, struct r
         sender_refuse(m, c->path.address, r);
     else
         smtp_recipient_refuse(m, c->path.address, r->kind);
-    mem_free(r->accounts);
-    r->accounts = NULL;
+    mem_free(PTR_TAKE(r->accounts));
 }
 
 void smtp_recipient_resolve(struct smtp *m, struct slice address, struct recipient *r)

@@ -63,7 +63,7 @@ uint64_t smtp_journal_reports(struct smtp *m, struct slice header)
 /* On one line, whatever it holds. */
 static void value_write(struct slice value, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     header_unfold(value, &line);
     struct slice v = buf_slice(&line);
@@ -73,7 +73,6 @@ static void value_write(struct slice value, struct buf *out)
             n--;
     for (size_t i = 0; i < n; i++)
         buf_append_byte(out, v.p[i] == '\t' ? ' ' : v.p[i] < ' ' || v.p[i] == 0x7f ? '?' : v.p[i]);
-    buf_close(&line);
 }
 
 /* The first field of that name. */
@@ -95,7 +94,7 @@ static void recipient_write(struct smtp *m, const struct smtp_recipient *r, size
 {
     const struct smtp_transaction *t = &m->tx;
     struct slice named = slice_str(r->address);
-    struct buf who = {0};
+    AUTO_BUF who = {};
 
     if (r->n + r->foreign_n <= *left) {
         *left -= r->n + r->foreign_n;
@@ -116,7 +115,6 @@ static void recipient_write(struct smtp *m, const struct smtp_recipient *r, size
             buf_printf(out, ", Expanded: %s", r->address);
         buf_append_str(out, "\r\n");
     }
-    buf_close(&who);
 }
 
 static void envelope_write(struct smtp *m, struct slice header, struct buf *out)
@@ -178,7 +176,7 @@ static void boundary_make(char out[SMTP_BOUNDARY_MAX])
 void smtp_journal_begin(struct smtp *m, struct slice header)
 {
     const struct body_in_config c = {.client = &m->session.client, .room = room, .arg = m};
-    struct buf report = {0};
+    AUTO_BUF report = {};
 
     if (!is_journaled(m))
         return;
@@ -188,7 +186,6 @@ void smtp_journal_begin(struct smtp *m, struct slice header)
     m->passage.journal_header_n = header.n;
     m->passage.journal = m->session.backend->ops->body_begin(m->session.backend, &c);
     smtp_journal_feed(m, buf_slice(&report));
-    buf_close(&report);
 }
 
 void smtp_journal_feed(struct smtp *m, struct slice octets)

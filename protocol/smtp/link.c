@@ -13,15 +13,7 @@
 static bool word_take(struct slice *line, char *out, size_t size)
 {
     struct slice word = slice_word(line);
-    if (word.n >= size)
-        return false;
-    for (size_t i = 0; i < word.n; i++) {
-        if (!isalnum(word.p[i]) && slice_find(SLICE_LITERAL(".:_-%"), word.p[i]) == sizeof ".:_-%" - 1)
-            return false;
-        out[i] = (char)word.p[i];
-    }
-    out[word.n] = '\0';
-    return true;
+    return word.n < size && slice_is_alnum(word, ".:_-%") && slice_copy(out, size, word);
 }
 
 static bool client_take(struct smtp *m, struct slice line, enum smtp_kind kind)
@@ -147,8 +139,7 @@ void smtp_link_delivered(struct smtp *m)
     m->link.heard_ms = smtp_now_ms(m);
     if (m->link.origin != LINK_CLIENT)
         return;
-    m->link.unconfirmed = m->targets;
-    m->targets = NULL;
+    m->link.unconfirmed = PTR_TAKE(m->targets);
 }
 
 void smtp_link_confirm(struct smtp *m, struct slice line)
@@ -156,6 +147,5 @@ void smtp_link_confirm(struct smtp *m, struct slice line)
     struct backend *b = m->session.backend;
     if (m->link.unconfirmed && slice_eq(line, SLICE_LITERAL("RSET")))
         b->delivery->answered(b, &m->write);
-    mem_free(m->link.unconfirmed);
-    m->link.unconfirmed = NULL;
+    mem_free(PTR_TAKE(m->link.unconfirmed));
 }

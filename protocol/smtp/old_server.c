@@ -23,10 +23,7 @@ struct slice smtp_probe_sender_host(uint64_t cluster, struct slice address)
 /* Anything else would make the message need SMTPUTF8, or could break the field. */
 static bool is_printable_ascii(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] <= ' ' || s.p[i] >= 0x7f)
-            return false;
-    return true;
+    return slice_is_visible(s, "");
 }
 
 void smtp_old_server_field_write(uint64_t cluster, struct slice recipient, struct buf *out)

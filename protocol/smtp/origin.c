@@ -7,7 +7,7 @@
 
 void smtp_origin_write(const struct smtp_origin *o, struct buf *out)
 {
-    struct buf plain = {0};
+    AUTO_BUF plain = {};
     buf_put_u8(&plain, (uint8_t)o->kind);
     buf_put_u8(&plain, (uint8_t)o->verdict.result);
     buf_put_bytes(&plain, slice_str(o->submitter));
@@ -18,7 +18,6 @@ void smtp_origin_write(const struct smtp_origin *o, struct buf *out)
     hex_encode(buf_slice(&plain), text);
     buf_printf(out, " " SMTP_ORIGIN "=%s", text);
     mem_free(text);
-    buf_close(&plain);
 }
 
 bool smtp_origin_parse(struct slice value, struct smtp_origin *o_r)

@@ -36,7 +36,7 @@ void smtp_original_to_header_read(struct smtp *m, struct slice header)
 {
     struct shown shown = {.tx = &m->tx};
     struct header_field field;
-    struct buf line = {0};
+    AUTO_BUF line = {};
     bool has_alias = false;
     for (size_t i = 0; i < m->tx.recipient_n && m->tx.recipient_n > 1; i++)
         has_alias |= m->tx.recipients[i].is_alias;
@@ -46,7 +46,6 @@ void smtp_original_to_header_read(struct smtp *m, struct slice header)
             header_unfold(field.value, &line);
             mime_address_each_repaired(buf_slice(&line), shown_add, &shown);
         }
-    buf_close(&line);
 }
 
 void smtp_original_to_targets_mark(struct smtp *m)

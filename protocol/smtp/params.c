@@ -16,12 +16,11 @@ static bool ret_take(struct slice value, struct smtp_mail_params *r)
 
 static bool envid_take(struct smtp *m, struct slice value, struct smtp_mail_params *r)
 {
-    struct buf plain = {0};
+    AUTO_BUF plain = {};
     bool ok = smtp_envid_parse(value, &plain) == 0;
 
     if (ok)
         r->envid = arena_copy(&m->tx.arena, buf_slice(&plain));
-    buf_close(&plain);
     return ok;
 }
 
@@ -54,7 +53,7 @@ static int mail_param_take(struct smtp *m, const struct smtp_param *p)
 
 static int rcpt_param_take(const struct smtp_param *p, struct smtp_rcpt_params *r)
 {
-    struct buf plain = {0};
+    AUTO_BUF plain = {};
     int rv;
 
     if (slice_ieq(p->name, SLICE_LITERAL("NOTIFY"))) /* RFC 3461 4.1 */
@@ -66,7 +65,6 @@ static int rcpt_param_take(const struct smtp_param *p, struct smtp_rcpt_params *
         r->orcpt_n = buf_len(&plain);
         memcpy(r->orcpt, buf_slice(&plain).p, r->orcpt_n);
     }
-    buf_close(&plain);
     return rv;
 }
 

@@ -2,20 +2,15 @@
 
 #include "base/domain_part.h"
 #include "base/err.h"
+#include "base/text.h"
 #include "base/utf8.h"
-#include "protocol/mime/quote.h"
 
 #include <arpa/inet.h>
-
-static bool is_alnum(uint8_t c)
-{
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
 
 /* atext of RFC 5322 3.2.3, with UTF8-non-ascii of RFC 6531. */
 static bool is_atext(uint8_t c)
 {
-    return is_alnum(c) || c >= 0x80 || (c && strchr("!#$%&'*+-/=?^_`{|}~", c));
+    return ascii_is_alnum(c) || c >= 0x80 || (c && strchr("!#$%&'*+-/=?^_`{|}~", c));
 }
 
 static bool is_dot_string(struct slice s)
@@ -37,10 +32,8 @@ static bool literal_valid(struct slice s)
     struct slice address = six ? slice_from(s, prefix.n) : s;
     unsigned char raw[16];
 
-    if (address.n >= sizeof(text))
+    if (!slice_copy(text, sizeof(text), address))
         return false;
-    memcpy(text, address.p, address.n);
-    text[address.n] = '\0';
     return strlen(text) == address.n && inet_pton(six ? AF_INET6 : AF_INET, text, raw) == 1;
 }
 
@@ -61,7 +54,7 @@ static bool domain_valid(struct slice s, bool utf8)
             continue;
         }
         /* Underscores are in no host name, but in senders' domains. */
-        if (!is_alnum(c) && c != '_' && c != '-' && !(utf8 && c >= 0x80))
+        if (!ascii_is_alnum(c) && c != '_' && c != '-' && !(utf8 && c >= 0x80))
             return false;
         if (++label > 63 && !utf8)
             return false;
@@ -121,16 +114,15 @@ static size_t local_take(struct slice in, struct smtp_path *p)
         if (!is_dot_string(slice_make(text, n)))
             return 0;
     }
-    struct buf local = {0};
+    AUTO_BUF local = {};
     if (is_dot_string(slice_make(text, n)))
         buf_append(&local, text, n);
     else
-        quote_write(&local, slice_make(text, n));
+        buf_append_quoted(&local, slice_make(text, n));
     if (buf_len(&local) <= SMTP_LOCAL_MAX)
         path_add(p, buf_slice(&local));
     else
         used = 0;
-    buf_close(&local);
     return used;
 }
 
@@ -211,27 +203,17 @@ enum smtp_path_status smtp_path_parse(struct slice in, enum smtp_path_kind kind,
 
 static bool keyword_valid(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (!is_alnum(s.p[i]) && (s.p[i] != '-' || i == 0))
-            return false;
-    return s.n > 0;
+    return s.n > 0 && s.p[0] != '-' && slice_is_alnum(s, "-");
 }
 
 static bool value_valid(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] <= ' ' || s.p[i] == 0x7f)
-            return false;
-    return s.n > 0;
+    return s.n > 0 && !slice_has_control(s) && !slice_has(s, ' ');
 }
 
 struct slice smtp_first_word(struct slice s)
 {
-    size_t n = 0;
-
-    while (n < s.n && s.p[n] != ' ' && s.p[n] != '\t')
-        n++;
-    return slice_first(s, n);
+    return slice_first(s, slice_cspan(s, " \t"));
 }
 
 int smtp_params_parse(struct slice in, struct smtp_param *params, size_t max, size_t *n_r)

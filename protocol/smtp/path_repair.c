@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/loose_name.h"
-#include "protocol/mime/quote.h"
 
 struct found {
     unsigned n;
@@ -80,20 +79,19 @@ static bool address_collect(void *arg, const struct mime_address *a)
 static enum smtp_path_status path_build(struct slice local, struct slice domain, enum smtp_path_kind kind,
                                         struct smtp_path *p_r)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     size_t used = 0;
 
     if (domain.n > 1 && domain.p[domain.n - 1] == '.')
         domain.n--;
     buf_append_byte(&text, '<');
-    quote_write(&text, local);
+    buf_append_quoted(&text, local);
     buf_append_str(&text, domain.n > 0 ? "@" : "");
     buf_append_slice(&text, domain);
     buf_append_byte(&text, '>');
     enum smtp_path_status status = smtp_path_parse(buf_slice(&text), kind, p_r, &used);
     if (status == SMTP_PATH_OK && used != buf_len(&text))
         status = SMTP_PATH_SYNTAX;
-    buf_close(&text);
     return status;
 }
 

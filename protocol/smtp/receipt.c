@@ -96,11 +96,10 @@ void smtp_receipt_send(struct smtp *m)
 {
     struct dsn_recipient *recipients = arena_alloc(&m->tx.arena, m->tx.recipient_n * sizeof(*recipients));
     size_t n = m->authenticated && m->tx.sender[0] ? recipients_fill(m, recipients) : 0;
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     if (n == 0)
         return;
     notice_write(m, recipients, n, &text);
     receipt_deliver(m, &text);
-    buf_close(&text);
 }

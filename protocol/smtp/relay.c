@@ -1,8 +1,8 @@
 /* Relaying without login (relay.networks). A transaction whose client and sender are permitted is a submission without an account, on
  * the SMTP port too. Any other transaction on that port is ordinary inbound mail, whoever the client is. The cluster that has
  * the sender's domain decides and sends: see proxy.c, and XRELAY in link.h. */
-#include "protocol/backend_paired.h"
 #include "base/domain_part.h"
+#include "protocol/backend_paired.h"
 #include "protocol/smtp/internal.h"
 #include "protocol/smtp/link.h"
 

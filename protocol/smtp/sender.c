@@ -7,7 +7,6 @@
 
 #include "protocol/backend_paired.h"
 #include "protocol/mime/address.h"
-#include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
 #include "protocol/smtp/submit.h"
 
@@ -94,11 +93,11 @@ struct authors {
 bool smtp_author_path(const struct mime_address *a, struct smtp_path *path)
 {
     bool has_dot = a->host.n > 1 && a->host.p[a->host.n - 1] == '.';
-    struct buf text = {0};
+    AUTO_BUF text = {};
     size_t used = 0;
 
     buf_append_byte(&text, '<');
-    quote_write(&text, a->mailbox);
+    buf_append_quoted(&text, a->mailbox);
     buf_append_byte(&text, '@');
     buf_append_slice(&text, slice_first(a->host, a->host.n - has_dot));
     buf_append_byte(&text, '>');
@@ -110,7 +109,6 @@ bool smtp_author_path(const struct mime_address *a, struct smtp_path *path)
         for (size_t i = 0; i < raw.n; i++)
             path->address[i] = (char)(raw.p[i] > ' ' && raw.p[i] != 0x7f ? raw.p[i] : '?');
     }
-    buf_close(&text);
     return valid;
 }
 
@@ -175,7 +173,7 @@ static struct authors authors_read(struct lookups *l, struct slice header, const
 {
     struct authors as = {.lookups = l, .noted = noted};
     struct header_field field;
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     for (size_t at = 0; !l->exceeded && header_next(header, &at, &field);) {
         if (!slice_ieq(field.name, slice_str(name)))
@@ -187,7 +185,6 @@ static struct authors authors_read(struct lookups *l, struct slice header, const
         /* In `Doe, Jo <a@b>`, "Doe" is part of the name. Both readings of a clear field have the same addresses with a domain. */
         as.bare |= mime_address_has_bare(buf_slice(&text));
     }
-    buf_close(&text);
     return as;
 }
 

@@ -1,11 +1,11 @@
 #include "protocol/smtp/internal.h"
 
+#include "base/format.h"
 #include "base/log.h"
 #include "base/probe_account.h"
 #include "protocol/request_outcome.h"
 #include "protocol/smtp/link.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 #define BIT(mode) (1u << SMTP_MODE_##mode)
@@ -64,11 +64,8 @@ static bool is_own_failure(const char *enhanced, const char *text)
 void smtp_reply(struct smtp *m, int code, const char *enhanced, const char *format, ...)
 {
     char text[512 + SMTP_ADDRESS_MAX];
-    va_list args;
 
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
+    FORMAT_ARGUMENTS(text, format);
     buf_printf(&m->session.out, "%d %s%s%s\r\n", code, enhanced ? enhanced : "", enhanced ? " " : "", text);
     if (code >= 400)
         session_count(&m->session, refusal_of(enhanced));

@@ -89,8 +89,7 @@ void smtp_sieve_end(struct smtp *m)
         mem_free(t->addresses);
         mem_free(t->rejection);
     }
-    mem_free(m->envelope.targets);
-    m->envelope.targets = NULL;
+    mem_free(PTR_TAKE(m->envelope.targets));
 }
 
 const char *smtp_sieve_rejection(const struct smtp *m, const struct smtp_recipient *r)

@@ -27,8 +27,7 @@ static void hash_make(struct slice rest, struct slice secret, char out[HASH])
 {
     uint8_t text[SRS_LOCAL_MAX], mac[EVP_MAX_MD_SIZE];
     unsigned n = 0;
-    for (size_t i = 0; i < rest.n; i++)
-        text[i] = (uint8_t)tolower(rest.p[i]);
+    slice_lower(text, rest);
     ENSURE(HMAC(EVP_sha256(), secret.p, (int)secret.n, text, rest.n, mac, &n) && n == 32);
     digits_put((uint64_t)mac[0] << 24 | (uint64_t)mac[1] << 16 | (uint64_t)mac[2] << 8 | mac[3], HASH, out);
 }
@@ -36,10 +35,7 @@ static void hash_make(struct slice rest, struct slice secret, char out[HASH])
 /* A dot-string (RFC 5321 4.1.2), which needs no quotes here either. */
 static bool is_plain(struct slice local)
 {
-    for (size_t i = 0; i < local.n; i++)
-        if (local.p[i] <= ' ' || local.p[i] >= 127 || strchr("\"(),:;<>@[\\]", local.p[i]))
-            return false;
-    return local.n > 0;
+    return local.n > 0 && slice_is_visible(local, "\"(),:;<>@[\\]");
 }
 
 static struct slice local_part(struct slice address)

@@ -2,13 +2,11 @@
 
 #include "base/hash.h"
 #include "base/split.h"
+#include "base/text.h"
 
 static bool is_id(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (!((s.p[i] >= '0' && s.p[i] <= '9') || ((s.p[i] | 0x20) >= 'a' && (s.p[i] | 0x20) <= 'z')))
-            return false;
-    return s.n > 0 && s.n <= STS_ID_MAX;
+    return s.n > 0 && s.n <= STS_ID_MAX && slice_is_alnum(s, "");
 }
 
 struct slice sts_record_field(const char *texts, unsigned n, const char *version, const char *name)
@@ -109,10 +107,7 @@ static bool is_host(struct slice name)
 {
     if (slice_istarts(name, SLICE_LITERAL("*.")))
         name = slice_from(name, 2);
-    for (size_t i = 0; i < name.n; i++)
-        if (!name.p[i] || !strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.", name.p[i]))
-            return false;
-    return name.n > 0 && name.n < 254 && name.p[0] != '.' && slice_find(name, '.') < name.n;
+    return name.n > 0 && name.n < 254 && name.p[0] != '.' && slice_has(name, '.') && slice_is_alnum(name, "-.");
 }
 
 int sts_policy_write(struct slice setting, struct buf *out, struct err_detail *e)

@@ -6,7 +6,6 @@
 #include "protocol/mime/from_rewrite.h"
 #include "protocol/mime/idn.h"
 #include "protocol/mime/loose_name.h"
-#include "protocol/mime/quote.h"
 #include "protocol/mime/text.h"
 
 #include <stdio.h>
@@ -26,7 +25,7 @@ static void author_name(struct slice message, struct buf *name)
 {
     struct slice header = slice_first(message, header_length(message));
     struct header_field field;
-    struct buf value = {0};
+    AUTO_BUF value = {};
     size_t at = 0;
 
     while (buf_len(name) == 0 && header_next(header, &at, &field)) {
@@ -36,16 +35,12 @@ static void author_name(struct slice message, struct buf *name)
         header_unfold(field.value, &value);
         mime_address_each(buf_slice(&value), name_take, name);
     }
-    buf_close(&value);
 }
 
 /* Encoded words (RFC 2047) must not be quoted; anything that could end the name must be. */
 static bool name_is_plain(struct slice name)
 {
-    for (size_t i = 0; i < name.n; i++)
-        if (name.p[i] < ' ' || name.p[i] == 0x7f || strchr("()<>[]:;@\\,.\"", name.p[i]))
-            return false;
-    return true;
+    return !slice_has_control(name) && !slice_has_any(name, "()<>[]:;@\\,.\"");
 }
 
 static void from_field_write(struct slice name, const char *address, struct buf *out)
@@ -54,7 +49,7 @@ static void from_field_write(struct slice name, const char *address, struct buf 
     if (name_is_plain(name))
         buf_append_slice(out, name);
     else
-        quote_write(out, name);
+        buf_append_quoted(out, name);
     buf_append_str(out, name.n > 0 ? " <" : "<");
     idn_ascii_write(slice_str(address), out);
     buf_append_str(out, ">\r\n");
@@ -62,14 +57,13 @@ static void from_field_write(struct slice name, const char *address, struct buf 
 
 static void from_write(const struct smtp *m, struct slice message, struct buf *out)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     char daemon[sizeof("mailer-daemon@") + sizeof(m->session.peer.local_name)];
 
     snprintf(daemon, sizeof(daemon), "mailer-daemon@%s", m->session.peer.local_name);
     const char *without_sender = m->authenticated ? m->session.user : daemon;
     author_name(message, &name);
     from_field_write(buf_slice(&name), m->tx.sender[0] ? m->tx.sender : without_sender, out);
-    buf_close(&name);
 }
 
 /* Resent-From keeps the queue from signing the message, on nodes of every release (node/transport/outbound/queue/deliver/sign.c). Sender shows
@@ -132,7 +126,7 @@ static bool from_repair_take(void *arg, const struct mime_address *a)
  * was checked. Returns false, and appends nothing, for any other value. */
 static bool from_repair(struct slice value, struct buf *out)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     header_unfold(value, &line);
     struct from_repair r = {.needed = loose_name_length(buf_slice(&line)) > 0};
@@ -140,7 +134,6 @@ static bool from_repair(struct slice value, struct buf *out)
     if (repaired)
         buf_append_slice(out, buf_slice(&r.field));
     buf_close(&r.field);
-    buf_close(&line);
     return repaired;
 }
 

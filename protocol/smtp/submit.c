@@ -31,8 +31,7 @@ static void reply_take(struct smtp_submit *s)
 static void unblock(struct smtp_submit *s)
 {
     while (s->session->blocked) {
-        struct write *w = s->due;
-        s->due = NULL;
+        struct write *w = PTR_TAKE(s->due);
         if (w) {
             w->op.status = s->write(s, w);
             w->op.done(&w->op);
@@ -184,7 +183,7 @@ void smtp_header_address_each(struct slice header, const char *name,
                               void (*each)(void *arg, const char *address, bool is_valid), void *arg)
 {
     struct header_field field;
-    struct buf value = {0};
+    AUTO_BUF value = {};
     for (size_t at = 0; header_next(header, &at, &field);) {
         if (!slice_ieq(field.name, slice_str(name)))
             continue;
@@ -192,5 +191,4 @@ void smtp_header_address_each(struct slice header, const char *name,
         header_unfold(field.value, &value);
         mime_address_each_repaired(buf_slice(&value), address_take, &(struct address_walk){each, arg});
     }
-    buf_close(&value);
 }

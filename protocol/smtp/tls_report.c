@@ -8,7 +8,6 @@
 #include "protocol/smtp/sts.h"
 #include "protocol/smtp/trace.h"
 
-#include <ctype.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -113,7 +112,7 @@ static json_t *policy_report(const struct tls_report *r, size_t *at, size_t *det
 {
     struct slice first[COLUMNS], column[COLUMNS];
     uint64_t well = 0, failed = 0;
-    json_t *failures = json_array();
+    json_auto_t *failures = json_array();
     columns_read(r->row[*at].text, first);
     for (; *at < r->n; ++*at) {
         const struct tls_row *row = &r->row[*at];
@@ -130,7 +129,6 @@ static json_t *policy_report(const struct tls_report *r, size_t *at, size_t *det
                   (json_int_t)well, "total-failure-session-count", (json_int_t)failed);
     if (json_array_size(failures))
         json_object_set(all, "failure-details", failures);
-    json_decref(failures);
     return all;
 }
 
@@ -152,13 +150,12 @@ void tls_report_json(const struct tls_report *r, struct buf *out)
     utc_text(r->day_ms, UTC_RFC3339, begin);
     utc_text(r->day_ms + (DAY_S - 1) * INT64_C(1000), UTC_RFC3339, end);
     snprintf(contact, sizeof contact, "postmaster@%s", r->submitter);
-    json_t *all = json_pack("{s:s, s:{s:s, s:s}, s:s, s:s, s:o}", "organization-name", r->submitter, "date-range",
-                            "start-datetime", begin, "end-datetime", end, "contact-info", contact, "report-id", r->id,
-                            "policies", policies);
+    json_auto_t *all = json_pack("{s:s, s:{s:s, s:s}, s:s, s:s, s:o}", "organization-name", r->submitter, "date-range",
+                                 "start-datetime", begin, "end-datetime", end, "contact-info", contact, "report-id",
+                                 r->id, "policies", policies);
     char *text = all ? json_dumps(all, JSON_COMPACT) : NULL;
     buf_append_str(out, text ? text : "{}");
     free(text);
-    json_decref(all);
 }
 
 /* ---- its message ---- */

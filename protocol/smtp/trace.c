@@ -85,12 +85,11 @@ static bool has_identifier(struct slice value)
 
 static void logged_id_set(struct smtp_header_facts *f, struct slice value)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     header_unfold(value, &line);
     struct slice id = slice_first(slice_trim(buf_slice(&line)), SMTP_LOGGED_MESSAGE_ID_MAX);
     snprintf(f->logged_id, sizeof(f->logged_id), "%.*s", (int)id.n, id.n ? (const char *)id.p : "");
-    buf_close(&line);
 }
 
 void smtp_header_look(struct slice message, struct smtp_header_facts *f_r)

@@ -166,8 +166,7 @@ void warning_message_write(struct slice address, const char *host, int64_t now_m
 void warning_write(const struct quota_info *q, struct slice address, const char *host, int64_t now_ms,
                    struct slice text, struct buf *out)
 {
-    struct buf filled = {0};
+    AUTO_BUF filled = {};
     text_fill(text.n ? text : slice_str(our_words), q, address, &filled);
     warning_message_write(address, host, now_ms, buf_slice(&filled), out);
-    buf_close(&filled);
 }

@@ -4,6 +4,8 @@
 #include "base/hash.h"
 #include "base/utf8.h"
 
+#include <utf8proc.h>
+
 static const char *const notify_names[] = {"NEVER", "SUCCESS", "FAILURE", "DELAY"}; /* by bit of enum smtp_notify */
 
 int smtp_notify_parse(struct slice value, uint32_t *notify_r)
@@ -97,25 +99,6 @@ static bool is_qchar(uint8_t c)
     return is_xchar(c) && c != '\\';
 }
 
-static void utf8_put(uint32_t c, struct buf *out)
-{
-    if (c < 0x80) {
-        buf_append_byte(out, (uint8_t)c);
-    } else if (c < 0x800) {
-        buf_append_byte(out, (uint8_t)(0xc0 | c >> 6));
-        buf_append_byte(out, (uint8_t)(0x80 | (c & 63)));
-    } else if (c < 0x10000) {
-        buf_append_byte(out, (uint8_t)(0xe0 | c >> 12));
-        buf_append_byte(out, (uint8_t)(0x80 | (c >> 6 & 63)));
-        buf_append_byte(out, (uint8_t)(0x80 | (c & 63)));
-    } else {
-        buf_append_byte(out, (uint8_t)(0xf0 | c >> 18));
-        buf_append_byte(out, (uint8_t)(0x80 | (c >> 12 & 63)));
-        buf_append_byte(out, (uint8_t)(0x80 | (c >> 6 & 63)));
-        buf_append_byte(out, (uint8_t)(0x80 | (c & 63)));
-    }
-}
-
 /* "\x{" 2*6HEXDIG "}". Returns its octets, 0: malformed. */
 static size_t embedded_take(struct slice in, struct buf *out)
 {
@@ -130,7 +113,7 @@ static size_t embedded_take(struct slice in, struct buf *out)
         return 0;
     if (c < ' ' || (c >= 0x7f && c < 0xa0) || c > 0x10ffff || (c >= 0xd800 && c < 0xe000))
         return 0;
-    utf8_put(c, out);
+    buf_commit(out, (size_t)utf8proc_encode_char((utf8proc_int32_t)c, buf_reserve(out, 4)));
     return i + 1;
 }
 
@@ -200,14 +183,8 @@ static void utf8_encode(struct slice in, bool raw, struct buf *out)
 /* addr-type ";" …: an atom (RFC 3461 4.2). Returns the octets before the semicolon, 0: malformed. */
 static size_t type_length(struct slice s)
 {
-    size_t n = slice_find(s, ';');
-
-    for (size_t i = 0; i < n; i++) {
-        uint8_t c = s.p[i], low = c | 0x20;
-        if (!(low >= 'a' && low <= 'z') && !(c >= '0' && c <= '9') && c != '-')
-            return 0;
-    }
-    return n < s.n && n <= 20 ? n : 0;
+    size_t n = slice_span_alnum(s, "-");
+    return n < s.n && n <= 20 && s.p[n] == ';' ? n : 0;
 }
 
 static bool type_is_utf8(struct slice s, size_t n)

@@ -2,7 +2,6 @@
 #include "protocol/spf/internal.h"
 
 #include <ctype.h>
-#include <stdio.h>
 
 enum { PARTS_MAX = 512, MACROS_MAX = 32 /* of a name: each may stand for more than a whole name holds */ };
 static const char letters[] = "slodiphv", delimiters[] = ".-+,/_=";
@@ -15,16 +14,11 @@ struct macro {
     struct slice cut;
 };
 
-static bool is_one_of(const char *set, uint8_t c)
-{
-    return c && strchr(set, c);
-}
-
 /* in: behind "%{". Octets taken, the brace included; 0: it is none. */
 static size_t macro_read(struct slice in, struct macro *m)
 {
     size_t at = 1;
-    if (in.n == 0 || !is_one_of(letters, (uint8_t)tolower(in.p[0])))
+    if (in.n == 0 || !ascii_is_in((uint8_t)tolower(in.p[0]), letters))
         return 0;
     *m = (struct macro){.letter = (char)in.p[0]};
     for (; at < in.n && isdigit(in.p[at]); at++)
@@ -34,7 +28,7 @@ static size_t macro_read(struct slice in, struct macro *m)
     m->reverse = at < in.n && tolower(in.p[at]) == 'r';
     at += m->reverse;
     size_t from = at;
-    while (at < in.n && is_one_of(delimiters, in.p[at]))
+    while (at < in.n && ascii_is_in(in.p[at], delimiters))
         at++;
     m->cut = at > from ? slice_make(in.p + from, at - from) : SLICE_LITERAL(".");
     return at < in.n && in.p[at] == '}' ? at + 1 : 0;
@@ -112,7 +106,7 @@ static void part_write(struct slice part, bool escaped, struct buf *out)
 
 static void macro_write(const struct macro *c, const struct spf_macros *m, struct buf *out)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     struct slice part[PARTS_MAX];
     value_write(c->letter, m, &value);
     unsigned n = parts_cut(buf_slice(&value), c->cut, part);
@@ -122,7 +116,6 @@ static void macro_write(const struct macro *c, const struct spf_macros *m, struc
         if (i + 1 < n)
             buf_append_byte(out, '.');
     }
-    buf_close(&value);
 }
 
 /* in: behind a "%". Octets taken, 0: that is none. */
@@ -131,7 +124,7 @@ static size_t percent_write(struct slice in, const struct spf_macros *m, struct 
     static const char signs[] = "%_-";
     static const char *const meant[] = {"%", " ", "%20"};
     struct macro c;
-    if (in.n > 0 && is_one_of(signs, in.p[0])) {
+    if (in.n > 0 && ascii_is_in(in.p[0], signs)) {
         if (m)
             buf_append_str(out, meant[strchr(signs, in.p[0]) - signs]);
         return 1;

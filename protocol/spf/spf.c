@@ -1,6 +1,7 @@
 /* check_host() of RFC 7208 4, with a frame for each record that includes another one. */
 #include "protocol/spf/internal.h"
 
+#include "base/arena_take.h"
 #include "base/domain_part.h"
 #include "base/mem.h"
 
@@ -181,18 +182,10 @@ static void names_took(struct spf *s, const struct spf_answer *a)
 
 static void names_ask(struct spf *s)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     spf_address_reversed(&s->client, &name);
     buf_append_str(&name, s->client.n == 4 ? ".in-addr.arpa" : ".ip6.arpa");
     ask(s, SPF_PTR, buf_slice(&name), names_took);
-    buf_close(&name);
-}
-
-static bool is_below(struct slice name, struct slice domain)
-{
-    if (name.n <= domain.n)
-        return slice_ieq(name, domain);
-    return name.p[name.n - domain.n - 1] == '.' && slice_ieq(slice_from(name, name.n - domain.n), domain);
 }
 
 /* %{p} (7.3): the domain itself, else one below it, else any. */
@@ -202,7 +195,7 @@ static struct slice name_chosen(const struct spf *s, struct slice domain)
     for (unsigned i = 0; i < s->name_n; i++) {
         if (slice_ieq(s->names[i], domain))
             return domain;
-        if (!below.p && is_below(s->names[i], domain))
+        if (!below.p && domain_is_within(s->names[i], domain))
             below = s->names[i];
     }
     return below.p ? below : s->name_n ? s->names[0] : SLICE_LITERAL("unknown");
@@ -213,7 +206,7 @@ static struct slice name_chosen(const struct spf *s, struct slice domain)
 /* The domain that a term is about. What is too long loses labels on the left (7.3). */
 static struct slice target(struct spf *s, const struct spf_term *t)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     struct slice domain = top(s)->domain;
     if (t->domain.n == 0)
         return domain;
@@ -226,7 +219,6 @@ static struct slice target(struct spf *s, const struct spf_term *t)
     while (name.n > SPF_NAME_MAX)
         name = slice_from(name, slice_find(name, '.') + 1);
     name = arena_copy(&s->arena, name);
-    buf_close(&out);
     return name;
 }
 
@@ -276,7 +268,7 @@ static void mx_took(struct spf *s, const struct spf_answer *a)
 static void ptr_run(struct spf *s, struct slice domain)
 {
     for (unsigned i = 0; i < s->name_n; i++)
-        if (is_below(s->names[i], domain)) {
+        if (domain_is_within(s->names[i], domain)) {
             matched(s);
             return;
         }
@@ -397,8 +389,7 @@ static void identity_take(struct spf *s, const struct spf_identity *who)
     buf_append_slice(&all, m->local);
     buf_append_byte(&all, '@');
     buf_append_slice(&all, m->sender_domain);
-    m->sender = arena_copy(&s->arena, buf_slice(&all));
-    buf_close(&all);
+    m->sender = arena_take(&s->arena, &all);
 }
 
 struct spf *spf_new(const struct spf_identity *who)
@@ -442,8 +433,7 @@ const char *spf_domain(const struct spf *s)
 
 void spf_free(struct spf **sp)
 {
-    struct spf *s = *sp;
-    *sp = NULL;
+    struct spf *s = PTR_TAKE(*sp);
     if (!s)
         return;
     arena_close(&s->arena);

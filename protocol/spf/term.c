@@ -103,10 +103,7 @@ static bool modifier_read(struct slice name, struct slice value, struct spf_term
 
 static size_t name_length(struct slice s)
 {
-    size_t n = 0;
-    while (n < s.n && (isalpha(s.p[n]) || (n > 0 && (isdigit(s.p[n]) || (s.p[n] && strchr("-_.", s.p[n]))))))
-        n++;
-    return n;
+    return s.n > 0 && ascii_is_letter(s.p[0]) ? slice_span_alnum(s, "-_.") : 0;
 }
 
 static bool term_read(struct slice text, struct spf_term *t)

@@ -49,16 +49,14 @@ static void code_page_open(struct charset *charset, uint32_t page)
 static struct slice text_of(struct converter *c, struct tnef_value value, uint32_t page)
 {
     struct charset charset = {0};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (value.bytes.n == 0)
         return value.bytes;
     code_page_open(&charset, value.is_utf16 ? 1200 : page);
     charset_feed(&charset, value.bytes, &text);
     charset_end(&charset, &text);
     charset_close(&charset);
-    struct slice copy = arena_copy(&c->texts, slice_first(buf_slice(&text), slice_find(buf_slice(&text), 0)));
-    buf_close(&text);
-    return copy;
+    return arena_copy(&c->texts, slice_first(buf_slice(&text), slice_find(buf_slice(&text), 0)));
 }
 
 static struct slice label_of(struct converter *c, const struct tnef_item *item, enum tnef_field field)
@@ -71,10 +69,7 @@ static struct slice label_of(struct converter *c, const struct tnef_item *item, 
 /* Can it stand in a structured field without quoting? */
 static bool is_word(struct slice text)
 {
-    for (size_t i = 0; i < text.n; i++)
-        if (text.p[i] <= ' ' || text.p[i] > '~' || strchr("<>()\";,\\", text.p[i]))
-            return false;
-    return text.n > 0 && text.n <= WORD_BYTES_MAX;
+    return text.n > 0 && text.n <= WORD_BYTES_MAX && slice_is_visible(text, "<>()\";,\\");
 }
 
 /* ---- parts ---- */
@@ -104,12 +99,10 @@ static bool content_write(struct converter *c, struct slice content)
 
 static bool rtf_write(struct converter *c, struct slice compressed)
 {
-    struct buf rtf = {0};
+    AUTO_BUF rtf = {};
     part_begin(c, SLICE_LITERAL("application/rtf"));
     disposition_write(c, "attachment", SLICE_LITERAL("message.rtf"));
-    bool is_written = tnef_rtf_decompress(compressed, &rtf) && content_write(c, buf_slice(&rtf));
-    buf_close(&rtf);
-    return is_written;
+    return tnef_rtf_decompress(compressed, &rtf) && content_write(c, buf_slice(&rtf));
 }
 
 static bool body_write(struct converter *c, const struct tnef_value *fields)

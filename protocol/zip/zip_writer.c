@@ -1,6 +1,8 @@
 /* Data is written as stored deflate blocks (RFC 1951 3.2.4): readers that stream accept a data descriptor only after deflate. */
 #include "protocol/zip/zip_writer.h"
 
+#include "base/split.h"
+
 #include <time.h>
 #include <zlib.h>
 
@@ -55,9 +57,7 @@ static void component_write(struct slice name, struct buf *out)
 void zip_directory_path(struct slice name, struct buf *out)
 {
     do {
-        struct slice component = slice_first(name, slice_find(name, '/'));
-        component_write(component, out);
-        name = slice_from(name, component.n + 1);
+        component_write(split_next(&name, '/'), out);
     } while (name.n);
 }
 

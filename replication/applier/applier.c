@@ -1,7 +1,6 @@
 #include "replication/applier/internal.h"
 
 #include "base/clock.h"
-#include "base/log.h"
 #include "base/wait.h"
 #include "replication/replication.h"
 #include "store/dry_run.h"
@@ -172,10 +171,9 @@ void applier_stop(struct applier *a)
 
 void applier_free(struct applier **ap)
 {
-    struct applier *a = *ap;
+    struct applier *a = PTR_TAKE(*ap);
     if (!a)
         return;
-    *ap = NULL;
     applier_entries_free(a->first);
     applier_entries_free(a->again);
     held_close(&a->held);

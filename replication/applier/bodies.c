@@ -144,7 +144,7 @@ void applier_body_referenced(struct applier *a, const struct body_hash *hash, in
  * because only this thread notes what the state misses, and between batches its view has all that was noted for. */
 static void unreferenced_drop(struct applier *a, const struct body_hash *hash, unsigned n)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content content;
     if (store_view_open(a->c.store, &v) != 0)
         return;
@@ -153,7 +153,6 @@ static void unreferenced_drop(struct applier *a, const struct body_hash *hash, u
         if (rc == ERR_NOTFOUND || (rc == 0 && content.pack))
             blob_missing_drop(a->c.blobs, &hash[i]);
     }
-    store_view_close(&v);
 }
 
 bool applier_nowhere_step(struct applier *a)

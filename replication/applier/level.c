@@ -221,11 +221,10 @@ static bool content_check(void *arg, const struct store_content *c)
  * missing bodies. */
 static void bodies_check(struct applier *a)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(a->c.store, &v) != 0)
         return;
     store_content_each(v, 0, content_check, a);
-    store_view_close(&v);
 }
 
 /* Under the lock. Waits until the own log has reached the copy: a store ahead of its log may not vote after a crash. */

@@ -1,8 +1,6 @@
 #include "base/numbers.h"
 #include "replication/bodies/internal.h"
 
-#include <stdio.h>
-
 static void tick_set(struct bulk *b, bool fast);
 
 void bulk_busy(struct bulk *b)
@@ -379,8 +377,7 @@ static void stop_run(struct task *t)
 
 void bulk_stop(struct bulk **b_r)
 {
-    struct bulk *b = *b_r;
-    *b_r = NULL;
+    struct bulk *b = PTR_TAKE(*b_r);
     if (!b)
         return;
     struct stop s = {.task = {.run = stop_run}, .b = b};

@@ -93,7 +93,7 @@ static void part_make(struct export *x)
 static void part_spool(struct export *x)
 {
     const struct bulk_config *c = &x->b->c;
-    struct buf part = {0};
+    AUTO_BUF part = {};
     if (!x->spool)
         x->spool = spool_new_large(c->data_dir, c->reserve_bytes, x->total > x->sent ? x->total - x->sent : 0);
     if (!x->spool || spool_is_full(x->spool)) {
@@ -102,7 +102,6 @@ static void part_spool(struct export *x)
     }
     part_read(x, &part);
     spool_write(x->spool, buf_slice(&part));
-    buf_close(&part);
 }
 
 static void step_run(struct task *t)

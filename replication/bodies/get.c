@@ -350,11 +350,9 @@ static void get_ask(struct get *g)
 /* Nobody who wants to read waits for all of a large one. */
 static struct get *get_find(struct bulk *b, const struct body_hash *hash, uint64_t from, bool background)
 {
-    LIST_EACH(it, next, &b->gets) {
-        struct get *g = container_of(it, struct get, item);
+    LIST_EACH_OF(struct get, g, &b->gets, item)
         if (body_hash_eq(&g->hash, hash) && g->from == from && (background || !g->draft))
             return g;
-    }
     return NULL;
 }
 
@@ -428,22 +426,17 @@ static void retry(struct get *g)
 
 void get_peer_up(struct bulk *b)
 {
-    LIST_EACH(it, next, &b->gets) {
-        struct get *g = container_of(it, struct get, item);
+    LIST_EACH_OF(struct get, g, &b->gets, item)
         if (g->state == GET_RESTING)
             retry(g);
-    }
 }
 
 void get_tick(struct bulk *b, int64_t now)
 {
-    LIST_EACH(it, next, &b->gets) {
-        struct get *g = container_of(it, struct get, item);
-        LIST_EACH(wi, wnext, &g->waiters) {
-            struct waiter *w = container_of(wi, struct waiter, item);
+    LIST_EACH_OF(struct get, g, &b->gets, item) {
+        LIST_EACH_OF(struct waiter, w, &g->waiters, item)
             if (w->deadline_ms <= now)
                 waiter_end(w, ERR_UNAVAILABLE, NULL);
-        }
         if (g->state == GET_RESTING && g->retry_ms <= now)
             retry(g);
     }
@@ -452,8 +445,7 @@ void get_tick(struct bulk *b, int64_t now)
 /* What is at another thread or a peer ends when it comes back. */
 void get_stop(struct bulk *b)
 {
-    LIST_EACH(it, next, &b->gets) {
-        struct get *g = container_of(it, struct get, item);
+    LIST_EACH_OF(struct get, g, &b->gets, item) {
         while (!list_empty(&g->waiters))
             waiter_end(container_of(g->waiters.next, struct waiter, item), ERR_CANCELED, NULL);
         if (g->state == GET_RESTING)

@@ -27,7 +27,7 @@ struct fetch {
     uint64_t peer, request, index;
     uint64_t received, taken;
     bool ended; /* the peer said that it was all */
-    unsigned at_importer, backoff_ms, attempt;
+    unsigned at_importer, backoff_ms;
     int64_t next_ms, moved_ms, logged_ms, told_ms;
     struct task abort;
     /* The importer thread's, while anything is at it. */

@@ -185,8 +185,7 @@ void push_grew(struct push *u)
 
 void push_drop(struct push **up)
 {
-    struct push *u = *up;
-    *up = NULL;
+    struct push *u = PTR_TAKE(*up);
     if (u) {
         u->ev = NULL;
         end(u, ERR_CANCELED);

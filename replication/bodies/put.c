@@ -12,6 +12,8 @@
  * A large one is not in memory: a push (push.c) takes its draft to a member, and may begin while that grows, before it is put. */
 #include "replication/bodies/internal.h"
 
+#include "base/numbers.h"
+
 struct body_sending {
     struct task begin, task, grew; /* to the loop */
     atomic_bool grew_posted;
@@ -63,8 +65,7 @@ static void copy_free(struct copy *c)
  * this disk, so only a few may go on for a peer that is behind. */
 static void copies_end(struct body_sending *u, bool pushes)
 {
-    LIST_EACH(it, next, &u->copies) {
-        struct copy *c = container_of(it, struct copy, in_put);
+    LIST_EACH_OF(struct copy, c, &u->copies, in_put) {
         if (c->push && (pushes || c->peer->late_pushes >= BULK_LATE_PUSHES_MAX)) {
             push_drop(&c->push);
         } else if (list_empty(&c->item)) {
@@ -78,23 +79,14 @@ static void copies_end(struct body_sending *u, bool pushes)
 
 static void put_complete(struct body_sending *u, int status)
 {
-    struct body_put *p = u->p;
+    struct body_put *p = PTR_TAKE(u->p);
     if (!p)
         return;
-    u->p = NULL;
     list_remove(&u->item);
     copies_end(u, status != 0);
     p->status = status;
     task_post(p->home, &p->task);
     put_unref(u);
-}
-
-static bool voted(const struct body_sending *u, uint64_t id)
-{
-    for (unsigned i = 0; i < u->vote_n; i++)
-        if (u->votes[i] == id)
-            return true;
-    return false;
 }
 
 static bool sends_to(const struct body_sending *u, uint64_t id)
@@ -119,7 +111,8 @@ static bool is_in_two_zones(const struct body_sending *u, bool possibly)
     const char *first = own && b->c.zone && b->c.zone[0] ? b->c.zone : NULL;
     for (unsigned i = 0; i < b->peer_n; i++) {
         const struct peer *p = b->peers[i];
-        if (!p->info.zone[0] || !(voted(u, p->info.id) || (possibly && !p->stalled && sends_to(u, p->info.id))))
+        if (!p->info.zone[0] ||
+            !(u64_is_among(p->info.id, u->votes, u->vote_n) || (possibly && !p->stalled && sends_to(u, p->info.id))))
             continue;
         if (first && strcmp(first, p->info.zone) != 0)
             return true;
@@ -141,7 +134,7 @@ static void put_check(struct body_sending *u)
         if (!info->voter)
             continue;
         voters++;
-        bool yes = voted(u, info->id);
+        bool yes = u64_is_among(info->id, u->votes, u->vote_n);
         votes += yes;
         possible += yes || sends_to(u, info->id);
     }
@@ -256,11 +249,9 @@ static void copy_add(struct body_sending *u, struct peer *p)
 
 void put_peer_added(struct bulk *b, struct peer *p)
 {
-    LIST_EACH(it, next, &b->puts) {
-        struct body_sending *u = container_of(it, struct body_sending, item);
-        if (!voted(u, p->info.id))
+    LIST_EACH_OF(struct body_sending, u, &b->puts, item)
+        if (!u64_is_among(p->info.id, u->votes, u->vote_n))
             copy_add(u, p);
-    }
     put_peer_flush(p);
 }
 
@@ -283,7 +274,7 @@ static void copies_begin(struct body_sending *u)
 {
     struct bulk *b = u->b;
     for (unsigned i = 0; i < b->peer_n; i++) {
-        if (!voted(u, b->peers[i]->info.id) && !sends_to(u, b->peers[i]->info.id))
+        if (!u64_is_among(b->peers[i]->info.id, u->votes, u->vote_n) && !sends_to(u, b->peers[i]->info.id))
             copy_add(u, b->peers[i]);
         put_peer_flush(b->peers[i]);
     }
@@ -293,11 +284,9 @@ static void copies_begin(struct body_sending *u)
 
 static void copies_grew(struct body_sending *u)
 {
-    LIST_EACH(it, next, &u->copies) {
-        struct copy *c = container_of(it, struct copy, in_put);
+    LIST_EACH_OF(struct copy, c, &u->copies, in_put)
         if (c->push)
             push_grew(c->push);
-    }
 }
 
 static void grew_run(struct task *t)
@@ -323,8 +312,7 @@ static void drop_run(struct task *t)
 
 void replication_body_drop(struct body_sending **up)
 {
-    struct body_sending *u = *up;
-    *up = NULL;
+    struct body_sending *u = PTR_TAKE(*up);
     if (!u)
         return;
     u->task.run = drop_run;
@@ -418,8 +406,7 @@ void bulk_body_put(struct bulk *b, struct body_put *p)
 
 void put_tick(struct bulk *b, int64_t now)
 {
-    LIST_EACH(it, next, &b->puts) {
-        struct body_sending *u = container_of(it, struct body_sending, item);
+    LIST_EACH_OF(struct body_sending, u, &b->puts, item) {
         if (u->deadline_ms <= now ||
             client_is_refused(atomic_load(&b->refuses_clients), u->p->for_client, now - u->asked_ms))
             put_complete(u, refusal(u));

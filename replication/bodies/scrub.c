@@ -124,26 +124,24 @@ static bool batch_add(void *arg, const struct store_content *c)
 
 static bool batch_read(struct scrub *s, struct batch *b)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     b->n = 0;
     if (!s->c.ready(s->c.arg) || store_view_open(s->c.store, &v) != 0)
         return false;
     store_content_each(v, s->after, batch_add, b);
-    store_view_close(&v);
     return true;
 }
 
 /* The message may have been deleted, and its body collected, since the batch was read. */
 static int missing_mark(struct scrub *s, const struct body_hash *hash)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content content;
     int err = store_view_open(s->c.store, &v);
     if (err)
         return err;
     if (store_content_get(v, hash, &content) == 0 && !content.pack && !blob_waits(s->c.blobs, hash))
         blob_missing_add(s->c.blobs, hash);
-    store_view_close(&v);
     return 0;
 }
 

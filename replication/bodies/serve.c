@@ -136,12 +136,10 @@ static void read_done(struct task *t)
 
 static bool is_in_bucket(struct bulk *b, const struct body_hash *hash)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(b->c.store, &v) != 0)
         return false;
-    bool in_bucket = store_body_is_in_bucket(v, hash);
-    store_view_close(&v);
-    return in_bucket;
+    return store_body_is_in_bucket(v, hash);
 }
 
 /* A reader's thread. A peer that is replaying the log misses bodies that have gone cold since. ERR_STALE keeps it from
@@ -279,8 +277,7 @@ struct conn *serve_begin(struct bulk *b, struct link *l, const struct link_hello
 
 void serve_end(struct conn **c_r)
 {
-    struct conn *c = *c_r;
-    *c_r = NULL;
+    struct conn *c = PTR_TAKE(*c_r);
     if (c)
         conn_close(c);
 }
@@ -319,28 +316,23 @@ void serve_accepted(void *arg, struct link *l, const struct link_hello *hello)
 
 struct link *serve_link(const struct bulk *b, uint64_t id)
 {
-    LIST_EACH(it, next, &b->conns) {
-        const struct conn *c = container_of(it, struct conn, item);
+    LIST_EACH_OF(const struct conn, c, &b->conns, item)
         if (c->accepted && c->hello.node_id == id && c->link && link_is_up(c->link))
             return c->link;
-    }
     return NULL;
 }
 
 void serve_cut(struct bulk *b, uint64_t id)
 {
-    LIST_EACH(it, next, &b->conns) {
-        struct conn *c = container_of(it, struct conn, item);
+    LIST_EACH_OF(struct conn, c, &b->conns, item)
         if (c->accepted && c->hello.node_id == id)
             conn_close(c);
-    }
 }
 
 /* A member that was removed is cut off, not only kept from coming back. */
 void serve_members_changed(struct bulk *b)
 {
-    LIST_EACH(it, next, &b->conns) {
-        struct conn *c = container_of(it, struct conn, item);
+    LIST_EACH_OF(struct conn, c, &b->conns, item) {
         if (!c->accepted)
             continue; /* bulk.c knows whom it dials */
         if (b->c.hello_ok && b->c.hello_ok(b->c.arg, &c->hello) != 0) {
@@ -354,8 +346,7 @@ void serve_members_changed(struct bulk *b)
 
 void serve_tick(struct bulk *b, int64_t now)
 {
-    LIST_EACH(it, next, &b->conns) {
-        struct conn *c = container_of(it, struct conn, item);
+    LIST_EACH_OF(struct conn, c, &b->conns, item) {
         reads_start(c);
         take_tick(c, now);
         if (c->export)

@@ -172,8 +172,7 @@ void take_drop(struct conn *c, struct slice payload)
 bool take_comes(struct bulk *b, const struct body_hash *hash)
 {
     int64_t since = clock_steady_ms() - COMES_MS;
-    LIST_EACH(ci, cnext, &b->conns) {
-        struct conn *c = container_of(ci, struct conn, item);
+    LIST_EACH_OF(struct conn, c, &b->conns, item) {
         for (struct list *it = c->takes.prev; it != &c->takes; it = it->prev) {
             struct take *t = container_of(it, struct take, item);
             if (t->heard_ms < since)
@@ -197,8 +196,7 @@ void take_tick(struct conn *c, int64_t now)
 
 void take_stop(struct conn *c)
 {
-    LIST_EACH(it, next, &c->takes) {
-        struct take *t = container_of(it, struct take, item);
+    LIST_EACH_OF(struct take, t, &c->takes, item) {
         t->dropped = true;
         if (!t->running) /* else when it comes home */
             take_end(t, ERR_CLOSED);

@@ -87,8 +87,7 @@ static enum outcome probe_once(const struct link_identity *id, const char *addre
     struct probe p = {.id = id, .address = address};
     if (loop_init(&p.loop, "probe") != 0)
         return ABSENT; /* the core's loop fails next, and reports it */
-    uv_timer_init(&p.loop.uv, &p.timer);
-    p.timer.data = &p;
+    loop_timer_init(&p.loop.uv, &p.timer, &p);
     uv_timer_start(&p.timer, connect_late, CONNECT_MS, 0);
     p.stream = stream_connect(&p.loop.uv, address, NULL, NULL, &events, &p, connected);
     loop_run(&p.loop);

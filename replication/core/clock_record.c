@@ -17,8 +17,7 @@ enum { RECORD_EVERY_MS = 10 * 60 * 1000 };
 
 static int64_t number_of(struct slice text)
 {
-    uint64_t n;
-    return slice_u64(text, INT64_MAX / 4, &n) == 0 ? (int64_t)n : 0;
+    return (int64_t)slice_u64_or(text, INT64_MAX / 4, 0);
 }
 
 /* A recovery or restore voids the record, because the age of a backup is no clock jump. */
@@ -40,25 +39,23 @@ static int64_t last_trusted_get(struct replication *r, struct store_view *v)
 
 struct clock_record clock_record_read(struct replication *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(r->store, &v) != 0)
         return (struct clock_record){0};
     const struct clock_record record = {last_trusted_get(r, v),
                                         number_of(store_setting_text(v, CLOCK_CONFIRMED_SETTING))};
-    store_view_close(&v);
     return record;
 }
 
 static bool gaps_update(struct replication *r, struct store_view *v)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct clock_gaps gaps = clock_gaps_get(v);
     if (!clock_gaps_update(&gaps, replication_trusted_ms(r), replication_clock_jump_ms(r)))
         return false;
     clock_gaps_write(&gaps, &text);
     buf_put_u8(&text, 0);
     membership_record(r, CLOCK_GAPS_SETTING, (const char *)buf_slice(&text).p);
-    buf_close(&text);
     return true;
 }
 

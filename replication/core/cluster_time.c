@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/order.h"
 #include "base/varint.h"
 #include "replication/core/clock_record.h"
 #include "replication/core/core.h"
@@ -16,17 +17,11 @@
 
 enum { POLL_LATE_MS = 100, STATUS_FRESH_MS = 5000, COMPLAIN_MS = 60 * 1000, CONFIRMED_WITHIN_MS = 60 * 1000 };
 
-static int order(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 int64_t cluster_time_middle(int64_t *ahead, unsigned n)
 {
     if (n == 0)
         return 0;
-    qsort(ahead, n, sizeof *ahead, order);
+    qsort(ahead, n, sizeof *ahead, order_i64);
     return ahead[(n - 1) / 2];
 }
 

@@ -6,6 +6,7 @@
 #include "replication/core/core.h"
 
 #include "base/clock.h"
+#include "base/order.h"
 
 #include <stdlib.h>
 
@@ -38,8 +39,7 @@ void contact_leads(struct replication *r)
 
 static int later_first(const void *a, const void *b)
 {
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return (x < y) - (x > y);
+    return order_i64(b, a);
 }
 
 int64_t contact_majority(struct replication *r, int64_t now)

@@ -237,8 +237,7 @@ static struct replication *replication_new(const struct replication_config *c, s
 
 static void replication_delete(struct replication **rp)
 {
-    struct replication *r = *rp;
-    *rp = NULL;
+    struct replication *r = PTR_TAKE(*rp);
     while (r->fresh) {
         struct applier_entry *e = r->fresh;
         r->fresh = e->next;
@@ -513,10 +512,9 @@ static void step_run(struct replication *r, void (*run)(struct task *t))
 
 void replication_stop(struct replication **rp)
 {
-    struct replication *r = *rp;
+    struct replication *r = PTR_TAKE(*rp);
     if (!r)
         return;
-    *rp = NULL;
     if (r->member) {
         step_run(r, handover_begin);
         scrub_stop(&r->scrub);

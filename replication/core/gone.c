@@ -3,8 +3,6 @@
  * vote only when they lost the leader too (vote_unstick). */
 #include "replication/core/core.h"
 
-#include "base/clock.h"
-
 /* Longer than libraft's tick, which notices that the time is over. */
 static int64_t step_ms(const struct replication *r)
 {

@@ -48,11 +48,10 @@ bool core_invited(void *arg, struct slice name, struct invitation *i_r)
 {
     struct replication *r = arg;
     struct search s = {r, name, i_r, replication_time_ms(r)};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(r->store, &v) != 0)
         return false;
     store_member_each(v, invitation_look, &s);
-    store_view_close(&v);
     return i_r->member != 0;
 }
 
@@ -90,21 +89,19 @@ static void join_done(struct task *t)
 void replication_config_share(struct replication *r, struct slice text)
 {
     pthread_mutex_lock(&r->now_lock);
-    buf_clear(&r->shared_config);
-    buf_append_slice(&r->shared_config, text);
+    buf_set(&r->shared_config, text);
     pthread_mutex_unlock(&r->now_lock);
 }
 
 static void config_answer(struct replication *r, struct origin o)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     pthread_mutex_lock(&r->now_lock);
     buf_put_u32(&b, (uint32_t)(buf_len(&r->shared_config) ? 0 : ERR_NOTFOUND));
     buf_put_bytes(&b, SLICE_LITERAL(""));
     buf_put_bytes(&b, buf_slice(&r->shared_config));
     pthread_mutex_unlock(&r->now_lock);
     core_answer(r, o, buf_slice(&b), (struct slice){NULL, 0});
-    buf_close(&b);
 }
 
 /* The token is looked up again: it may have been replaced since the link came up. */

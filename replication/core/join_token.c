@@ -48,14 +48,12 @@ static bool name_read(const struct identity_token *t, struct cluster_name *name_
 /* Every cluster that has invited a node has member.last, so a store without it is a new node's empty one. */
 static bool renewal_read(const char *data_dir, bool live, uint64_t *renewed_s_r)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     *renewed_s_r = 0;
     bool has_state = store_setting_peek(data_dir, live, "member.last", &value) == 0;
     buf_clear(&value);
     int rc = store_setting_peek(data_dir, live, RENEWED_SETTING, &value);
-    bool known = rc == 0 ? slice_u64(buf_slice(&value), UINT64_MAX, renewed_s_r) == 0 : rc == ERR_NOTFOUND && has_state;
-    buf_close(&value);
-    return known;
+    return rc == 0 ? slice_u64(buf_slice(&value), UINT64_MAX, renewed_s_r) == 0 : rc == ERR_NOTFOUND && has_state;
 }
 
 static enum join_verdict renewals_compare(uint64_t own_s, uint64_t token_s, struct err_detail *e)

@@ -3,7 +3,6 @@
 #include "base/split.h"
 #include "replication/core/core.h"
 
-#include "base/clock.h"
 #include "replication/joining.h"
 
 enum { MEMBER_MS = 5000, ANSWER_MS = 20000, DEAD_MS = 10000, CONFIG_MAX = 64 * 1024 };
@@ -160,8 +159,7 @@ static int member_ask(struct joiner *j, const char *address)
     if (rc != 0)
         return rc;
     j->status = ERR_TIMEOUT;
-    uv_timer_init(&j->loop.uv, &j->timer);
-    j->timer.data = j;
+    loop_timer_init(&j->loop.uv, &j->timer, j);
     uv_timer_start(&j->timer, late, MEMBER_MS, 0);
     j->address = address;
     j->format = FORMAT_UNKNOWN;

@@ -25,13 +25,11 @@ enum { WRITE_WAIT_MS = 15 * 1000 }; /* the job that writes keys runs every 5 s, 
 /* Who votes keeps his links until the configuration says otherwise, so he may ask when he is a member no more. */
 static bool is_member(struct replication *r, uint64_t id)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_member m;
     if (store_view_open(r->store, &v) != 0)
         return false;
-    bool is = store_member_get(v, id, &m) == 0;
-    store_view_close(&v);
-    return is;
+    return store_member_get(v, id, &m) == 0;
 }
 
 void keys_told(struct replication *r, struct origin o, uint64_t from, struct slice text)

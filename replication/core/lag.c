@@ -4,8 +4,6 @@
  * A node that starts while a zone is away has no report from it. The leader therefore records a lasting exposure in the log. */
 #include "replication/core/membership.h"
 
-#include "base/clock.h"
-
 #include <inttypes.h>
 
 #define ONE_ZONE_SETTING "member.one_zone" /* "SINCE_MS MESSAGES BYTES", by the cluster's clock */

@@ -81,8 +81,7 @@ bool lease_vote_waits(struct replication *r, struct peer *p, struct slice payloa
 static void votes_go_on(struct replication *r)
 {
     for (unsigned i = 0; i < r->n_peers; i++) {
-        struct bytes *vote = r->peers[i]->vote;
-        r->peers[i]->vote = NULL;
+        struct bytes *vote = PTR_TAKE(r->peers[i]->vote);
         if (vote)
             core_raft_receive(r, r->peers[i]->id, r->peers[i]->address, bytes_slice(vote));
         bytes_unref(&vote);

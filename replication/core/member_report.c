@@ -47,7 +47,7 @@ static void report_send(struct task *task)
 {
     struct replication *r = container_of(task, struct replication, exchange.sending);
     struct bytes *parts[PART_KINDS];
-    struct buf message = {};
+    AUTO_BUF message = {};
     if (r->life == CORE_CLOSING)
         return;
     pthread_mutex_lock(&r->now_lock);
@@ -66,7 +66,6 @@ static void report_send(struct task *task)
     }
     for (unsigned kind = 0; kind < PART_KINDS; kind++)
         bytes_unref(&parts[kind]);
-    buf_close(&message);
 }
 
 /* Returns whether they have changed. */
@@ -89,11 +88,10 @@ void replication_part_set(struct replication *r, enum part_kind kind, struct sli
 
 void replication_offer_set(struct replication *r, const struct offer *offer, bool is_balanced)
 {
-    struct buf part = {};
+    AUTO_BUF part = {};
     offer_write(offer, &part);
     r->exchange.is_balanced = is_balanced;
     replication_part_set(r, PART_OFFER, buf_slice(&part));
-    buf_close(&part);
 }
 
 void replication_report(struct replication *r, struct conditions *found)

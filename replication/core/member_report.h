@@ -29,8 +29,6 @@ struct report_exchange {
     struct report_part others[REPLICATION_MEMBERS_MAX][PART_KINDS];
 };
 
-/* Cuts the text to fit. Pure. */
-void member_text_copy(char *out, size_t size, struct slice text);
 /* Pure. */
 void member_report_write(const struct member_report *report, int64_t steady_ms, struct buf *out);
 /* Pure. The caller closes report_r->conditions, also after ERR_PROTOCOL. */

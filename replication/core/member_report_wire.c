@@ -72,14 +72,6 @@ void member_report_write(const struct member_report *report, int64_t steady_ms, 
     }
 }
 
-void member_text_copy(char *out, size_t size, struct slice text)
-{
-    text = slice_first(text, size - 1);
-    if (text.p)
-        memcpy(out, text.p, text.n);
-    out[text.n] = 0;
-}
-
 static void figures_read(struct reader *in, struct member_status *m)
 {
     for (const struct figure *f = figures; f < figures + sizeof figures / sizeof *f; f++) {
@@ -89,7 +81,7 @@ static void figures_read(struct reader *in, struct member_status *m)
         else if (f->size == sizeof(uint64_t))
             *(uint64_t *)field = read_u64(in);
         else
-            member_text_copy(field, f->size, read_bytes(in, 256));
+            slice_copy(field, f->size, read_bytes(in, 256));
     }
     if (m->clock_ms < 0 || m->clock_ms >= INT64_MAX / 4)
         m->clock_ms = 0;

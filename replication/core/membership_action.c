@@ -152,14 +152,13 @@ static void record_propose(struct member_wait *w)
     m.name = w->name;
     m.address = w->address;
     m.invited_until_ms = replication_time_ms(w->r) + INVITE_MS;
-    struct buf sealed = {0};
+    AUTO_BUF sealed = {};
     identity_secret_make(w->secret);
     seal_close(w->r->identity.seal, SLICE_LITERAL("join"), slice_make(w->secret, TOKEN_SECRET_N), &sealed);
     m.invitation = (ProtobufCBinaryData){buf_len(&sealed), (uint8_t *)(uintptr_t)buf_slice(&sealed).p};
     c.op_case = MERLION__COMMAND__OP_MEMBER_SET;
     c.member_set = &m;
     propose(w, &c, recorded);
-    buf_close(&sealed);
 }
 
 /* ---- join: the token was proved to the member that asks ---- */
@@ -428,7 +427,7 @@ static void transfer(struct member_wait *w)
 void member_action_begin(struct member_wait *w)
 {
     struct search s = {.w = w};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (w->action != LEADER_TRANSFER && !membership_known(w->r)) {
         member_request_finish(w, ERR_UNAVAILABLE, "an earlier membership change is not committed yet, try again", NULL);
         return;
@@ -455,5 +454,4 @@ void member_action_begin(struct member_wait *w)
         role_set(w, v, s.invited);
     else
         transfer(w);
-    store_view_close(&v);
 }

@@ -64,11 +64,9 @@ void member_request_finish(struct member_wait *w, int status, const char *text, 
 
 static struct member_wait *wait_find(struct replication *r, uint64_t serial)
 {
-    LIST_EACH(it, tmp, &r->membership.requests) {
-        struct member_wait *w = container_of(it, struct member_wait, item);
+    LIST_EACH_OF(struct member_wait, w, &r->membership.requests, item)
         if (w->serial == serial)
             return w;
-    }
     return NULL;
 }
 
@@ -127,8 +125,7 @@ static bool turn_is_free(struct replication *r)
 void member_requests_turn(struct replication *r)
 {
     struct membership *m = &r->membership;
-    LIST_EACH(it, tmp, &m->requests) {
-        struct member_wait *w = container_of(it, struct member_wait, item);
+    LIST_EACH_OF(struct member_wait, w, &m->requests, item) {
         if (!w->waits)
             continue;
         if (!core_is_leader(r)) {
@@ -162,7 +159,7 @@ static void answered(void *arg, int status, struct slice payload)
 static void ask_leader(struct member_wait *w)
 {
     struct peer *p = core_peer(w->r, core_leader(w->r));
-    struct buf b = {0};
+    AUTO_BUF b = {};
     buf_put_u8(&b, (uint8_t)w->action);
     buf_put_u8(&b, (uint8_t)w->role);
     buf_put_u8(&b, w->force);
@@ -176,7 +173,6 @@ static void ask_leader(struct member_wait *w)
         mem_free(a);
         member_request_finish(w, ERR_UNAVAILABLE, "there is no leader, or it cannot be reached", NULL);
     }
-    buf_close(&b);
 }
 
 static void enter(struct member_wait *w)

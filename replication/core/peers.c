@@ -24,8 +24,7 @@ struct link *core_link(struct replication *r, uint64_t id)
     struct link *l = p && p->out && link_is_up(p->out) ? p->out : NULL;
     if (l && r->identity.node_id < id)
         return l;
-    LIST_EACH(it, tmp, &r->inbounds) {
-        struct inbound *in = container_of(it, struct inbound, item);
+    LIST_EACH_OF(struct inbound, in, &r->inbounds, item) {
         if (in->peer == id && link_is_up(in->link))
             l = in->link; /* the newest */
     }
@@ -134,8 +133,7 @@ void core_send(struct replication *r, const struct raft_message *m)
 
 void core_answer(struct replication *r, struct origin o, struct slice a, struct slice b)
 {
-    LIST_EACH(it, tmp, &r->inbounds) {
-        struct inbound *in = container_of(it, struct inbound, item);
+    LIST_EACH_OF(struct inbound, in, &r->inbounds, item) {
         if (in->serial == o.inbound) {
             link_answer(in->link, o.request, a, b);
             return;
@@ -360,7 +358,7 @@ static void accepted(void *arg, struct link *l, const struct link_hello *hello)
 int core_hello_ok(void *arg, const struct link_hello *hello)
 {
     struct replication *r = arg;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_member m;
     struct store_position p;
     if (atomic_load(&r->alone))
@@ -379,9 +377,7 @@ int core_hello_ok(void *arg, const struct link_hello *hello)
     if (store_view_open(r->store, &v) != 0)
         return ERR_UNAVAILABLE;
     bool known = store_member_get(v, hello->node_id, &m) == 0 && m.instance != 0;
-    int rc = known && m.instance != hello->instance ? ERR_CONFLICT : 0;
-    store_view_close(&v);
-    return rc;
+    return known && m.instance != hello->instance ? ERR_CONFLICT : 0;
 }
 
 static int accepted_hello_ok(void *arg, const struct link_hello *hello)

@@ -262,11 +262,9 @@ static void decisions_drop(struct replication *r)
     if (s->decisions == 0)
         return;
     for (int i = 0; i < 3; i++) {
-        LIST_EACH(it, tmp, unplaced[i]) {
-            struct proposal *x = container_of(it, struct proposal, item);
+        LIST_EACH_OF(struct proposal, x, unplaced[i], item)
             if (x->cb && (!core_is_leader(r) || x->term != raft_current_term(&r->raft)))
                 proposal_done(r, x, ERR_NOTLEADER, NULL, 0);
-        }
     }
 }
 
@@ -415,8 +413,7 @@ static bool batch_send(struct replication *r)
     buf_close(&entry);
     if (rc != 0)
         batch_free(b);
-    LIST_EACH(it2, tmp2, &taken) {
-        struct proposal *x = container_of(it2, struct proposal, item);
+    LIST_EACH_OF(struct proposal, x, &taken, item) {
         if (rc != 0) {
             refused(r, x, rc);
         } else if (x->forwarded) {
@@ -524,11 +521,9 @@ void proposals_forwarded(struct replication *r, struct origin o, struct slice pa
 /* A leader that was deposed cannot place what others forwarded: they look for the new one. */
 static void forwarded_refuse(struct replication *r)
 {
-    LIST_EACH(it, tmp, &r->proposals.queue) {
-        struct proposal *x = container_of(it, struct proposal, item);
+    LIST_EACH_OF(struct proposal, x, &r->proposals.queue, item)
         if (x->forwarded)
             refused(r, x, ERR_NOTLEADER);
-    }
 }
 
 void proposals_turn(struct replication *r)
@@ -551,21 +546,17 @@ void proposals_turn(struct replication *r)
 
 void proposals_tick(struct replication *r, int64_t now)
 {
-    LIST_EACH(it, tmp, &r->proposals.delayed) {
-        struct proposal *x = container_of(it, struct proposal, item);
+    LIST_EACH_OF(struct proposal, x, &r->proposals.delayed, item)
         if (x->not_before_ms <= now)
             state_set(r, x, PROPOSAL_QUEUED);
-    }
     struct list *own[] = {&r->proposals.waiting, &r->proposals.queue, &r->proposals.delayed, &r->proposals.sent,
                           &r->proposals.held};
     for (int i = 0; i < 5; i++) {
-        LIST_EACH(it2, tmp2, own[i]) {
-            struct proposal *x = container_of(it2, struct proposal, item);
+        LIST_EACH_OF(struct proposal, x, own[i], item)
             if (!x->forwarded &&
                 (x->deadline_ms <= now ||
                  client_is_refused(r->refuses_clients, x->p && x->p->for_client, now - x->asked_us / 1000)))
                 proposal_done(r, x, status_without_result(x, ERR_UNAVAILABLE), NULL, 0);
-        }
     }
 }
 
@@ -578,8 +569,7 @@ void proposals_leader_changed(struct replication *r)
         return;
     /* What went to another leader is unknown there: to the new one, at once. Our own entries' callbacks tell
      * themselves. */
-    LIST_EACH(it, tmp, &r->proposals.sent) {
-        struct proposal *x = container_of(it, struct proposal, item);
+    LIST_EACH_OF(struct proposal, x, &r->proposals.sent, item) {
         if (x->sent_to != leader && x->sent_to != r->identity.node_id) {
             x->unsure = true;
             state_set(r, x, PROPOSAL_QUEUED);

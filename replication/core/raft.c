@@ -425,8 +425,7 @@ void core_raft_turn(struct replication *r)
     uint64_t committed = raft_last_applied(&r->raft);
     start_position_check(r, committed);
     if (r->fresh || committed != r->given_committed || r->guard.persisted != r->given_persisted) {
-        struct applier_entry *first = r->fresh;
-        r->fresh = NULL;
+        struct applier_entry *first = PTR_TAKE(r->fresh);
         r->fresh_last = &r->fresh;
         r->given_committed = committed;
         lease_committed(r, raft_commit_index(&r->raft));

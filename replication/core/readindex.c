@@ -156,8 +156,7 @@ static void round_begun(struct replication *r)
     s->round++;
     s->round_us = clock_steady_us();
     uv_timer_stop(&s->timer);
-    LIST_EACH(it, tmp, &s->waiting) {
-        struct read_wait *w = container_of(it, struct read_wait, item);
+    LIST_EACH_OF(struct read_wait, w, &s->waiting, item) {
         w->round = s->round;
         w->round_us = s->round_us;
         w->index = raft_commit_index(&r->raft); /* a follower gets the leader's instead */
@@ -216,18 +215,15 @@ static bool is_confirmed(struct replication *r, const struct read_wait *w, uint6
 /* With up to three voters, the reads of a voter need no round. */
 static void waiting_confirm(struct replication *r)
 {
-    LIST_EACH(it, tmp, &r->reads.waiting) {
-        struct read_wait *w = container_of(it, struct read_wait, item);
+    LIST_EACH_OF(struct read_wait, w, &r->reads.waiting, item)
         if (is_confirmed(r, w, r->reads.round + 1))
             read_known(r, w, raft_commit_index(&r->raft));
-    }
     reads_applied(r);
 }
 
 static void asked_confirm(struct replication *r, uint64_t up_to_round)
 {
-    LIST_EACH(it, tmp, &r->reads.asked) {
-        struct read_wait *w = container_of(it, struct read_wait, item);
+    LIST_EACH_OF(struct read_wait, w, &r->reads.asked, item) {
         if (w->round > up_to_round)
             break;
         if (is_confirmed(r, w, w->round))
@@ -338,8 +334,7 @@ static void index_answered(void *arg, int status, struct slice payload)
     if (status == 0)
         status = (int)(int32_t)read_u32(&in);
     uint64_t index = read_u64(&in);
-    LIST_EACH(it, tmp, &s->asked) {
-        struct read_wait *w = container_of(it, struct read_wait, item);
+    LIST_EACH_OF(struct read_wait, w, &s->asked, item) {
         if (w->round > a.round)
             break;
         if (status == 0 && !in.failed) {
@@ -367,11 +362,9 @@ static void index_ask(struct replication *r, uint64_t leader)
 /* What other nodes, or its own parts, asked a leader that is none any more. */
 static void leaders_refuse(struct replication *r)
 {
-    LIST_EACH(it, tmp, &r->reads.waiting) {
-        struct read_wait *w = container_of(it, struct read_wait, item);
+    LIST_EACH_OF(struct read_wait, w, &r->reads.waiting, item)
         if (!w->b)
             read_done(r, w, ERR_NOTLEADER);
-    }
 }
 
 /* Internal ones end with their term, also when this node leads the next one, or only waits for its own state. */
@@ -379,11 +372,9 @@ static void internal_refuse(struct replication *r)
 {
     struct list *all[] = {&r->reads.waiting, &r->reads.known};
     for (int i = 0; i < 2; i++) {
-        LIST_EACH(it, tmp, all[i]) {
-            struct read_wait *w = container_of(it, struct read_wait, item);
+        LIST_EACH_OF(struct read_wait, w, all[i], item)
             if (w->cb && (!core_is_leader(r) || w->term != raft_current_term(&r->raft)))
                 read_done(r, w, ERR_NOTLEADER);
-        }
     }
 }
 
@@ -415,12 +406,10 @@ void reads_tick(struct replication *r, int64_t now)
     struct reads *s = &r->reads;
     struct list *all[] = {&s->waiting, &s->asked, &s->known};
     for (int i = 0; i < 3; i++) {
-        LIST_EACH(it, tmp, all[i]) {
-            struct read_wait *w = container_of(it, struct read_wait, item);
+        LIST_EACH_OF(struct read_wait, w, all[i], item)
             if (w->deadline_ms <= now ||
                 client_is_refused(r->refuses_clients, w->b && w->b->for_client, now - w->asked_ms))
                 read_done(r, w, ERR_UNAVAILABLE);
-        }
     }
     /* A round that found no majority: a new one, for all. */
     if (!list_empty(&s->asked) && now - oldest_round_us(s) / 1000 > CORE_ROUND_MS)
@@ -434,11 +423,9 @@ void reads_applied(struct replication *r)
     if (list_empty(&r->reads.known))
         return;
     uint64_t applied = applier_applied(r->applier);
-    LIST_EACH(it, tmp, &r->reads.known) {
-        struct read_wait *w = container_of(it, struct read_wait, item);
+    LIST_EACH_OF(struct read_wait, w, &r->reads.known, item)
         if (w->index <= applied && !r->syncing)
             read_done(r, w, 0);
-    }
 }
 
 void reads_leader_changed(struct replication *r)

@@ -72,7 +72,7 @@ static bool is_overtaken(const struct replication *r, const struct record *k)
 
 static int record_look(struct replication *r, struct record *k)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_member m;
     int rc = store_view_open(r->store, &v);
     if (rc != 0)
@@ -82,7 +82,6 @@ static int record_look(struct replication *r, struct record *k)
     k->renew_ms = renew_ms_get(v);
     k->old = k->joined && (m.pins.n != STORE_PIN_N || replication_time_ms(r) - m.pinned_ms > CERTIFICATE_MS ||
                            m.pinned_ms < k->renew_ms || is_overtaken(r, k));
-    store_view_close(&v);
     return 0;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "replication/condition.h"
 #include "replication/core/core.h"
 
@@ -108,10 +109,7 @@ static bool is_sent(const struct condition *c)
 /* 0.8.0 drops a text that is not valid UTF-8 from its JSON, so a cut must not split a character. */
 static size_t cut_length(const char *text, size_t most)
 {
-    size_t n = strnlen(text, most);
-    while (n > 0 && ((uint8_t)text[n] & 0xc0) == 0x80)
-        n--;
-    return n;
+    return utf8_cut(slice_str(text), most).n;
 }
 
 /* If the codes do not fit, the gravest stay. If the details do not, each is cut to its share. */

@@ -66,14 +66,13 @@ static void report_send(struct replication *r, const struct peer *p, struct link
                          .zone_away = r->zone_rule.away,
                          .zone_index = r->zone_rule.index};
     struct lag lag = lag_of_peer(r, p, clock_steady_ms());
-    struct buf b = {0};
+    AUTO_BUF b = {};
     own.lag_ms = (uint64_t)lag.ms;
     own.lag_bytes = lag.bytes;
     slow_report(r, &own);
     lag_report(r, &own);
     report_encode(&own, &b);
     link_send(l, LINK_REPORT, buf_slice(&b), (struct slice){NULL, 0});
-    buf_close(&b);
 }
 
 void reports_send(struct replication *r)

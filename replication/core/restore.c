@@ -6,8 +6,6 @@
 #include "base/clock.h"
 #include "store/setting_read.h"
 
-#include <string.h>
-
 static bool highest(void *arg, const struct store_member *m)
 {
     uint64_t *last = arg;

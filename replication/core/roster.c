@@ -3,8 +3,6 @@
  * identity/trust.h), and what is newer than the own state counts until that has caught up. */
 #include "replication/core/core.h"
 
-#include "base/clock.h"
-
 enum { BELIEVED_MS = 3000 };
 
 static bool member_take(void *arg, const struct store_member *m)
@@ -15,7 +13,7 @@ static bool member_take(void *arg, const struct store_member *m)
 
 static bool own_roster(struct replication *r, struct roster *out)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_position p;
     *out = (struct roster){0};
     store_position(r->store, &p); /* before the view: that one may be newer, not older */
@@ -23,7 +21,6 @@ static bool own_roster(struct replication *r, struct roster *out)
         return false;
     out->index = p.index;
     store_member_each(v, member_take, out);
-    store_view_close(&v);
     return out->n > 0;
 }
 
@@ -41,7 +38,7 @@ static void voters_keep(struct replication *r, struct roster *next)
 
 static void roster_tell(struct replication *r, const struct roster *own, struct link *to)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     roster_write(own, &b);
     for (unsigned i = 0; i < r->n_peers && !to; i++) {
         struct link *l = core_link(r, r->peers[i]->id);
@@ -50,7 +47,6 @@ static void roster_tell(struct replication *r, const struct roster *own, struct 
     }
     if (to)
         link_send(to, LINK_ROSTER, buf_slice(&b), (struct slice){NULL, 0});
-    buf_close(&b);
 }
 
 void core_roster_refresh(struct replication *r)

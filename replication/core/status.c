@@ -84,11 +84,9 @@ static void status_done(struct status_wait *w);
 
 static struct status_wait *wait_find(struct replication *r, uint64_t serial)
 {
-    LIST_EACH(it, tmp, &r->statuses) {
-        struct status_wait *w = container_of(it, struct status_wait, item);
+    LIST_EACH_OF(struct status_wait, w, &r->statuses, item)
         if (w->serial == serial)
             return w;
-    }
     return NULL;
 }
 
@@ -160,18 +158,15 @@ void status_digest_asked(struct replication *r, struct origin o, struct slice pa
 void status_applied(struct replication *r, int64_t now)
 {
     uint64_t applied = applier_applied(r->applier);
-    LIST_EACH(it, tmp, &r->digests) {
-        struct digest_wait *d = container_of(it, struct digest_wait, item);
+    LIST_EACH_OF(struct digest_wait, d, &r->digests, item) {
         if (applied >= d->index && !r->syncing)
             digest_wait_end(r, d, 0);
         else if (now >= d->deadline_ms)
             digest_wait_end(r, d, ERR_TIMEOUT);
     }
-    LIST_EACH(it2, tmp2, &r->statuses) {
-        struct status_wait *w = container_of(it2, struct status_wait, item);
+    LIST_EACH_OF(struct status_wait, w, &r->statuses, item)
         if (now >= w->deadline_ms)
             status_done(w);
-    }
 }
 
 /* ---- status requests ---- */
@@ -256,15 +251,13 @@ static bool ask_send(struct ask ask, uint8_t type, struct slice payload, unsigne
 static bool peer_ask(struct replication *r, struct peer *p, uint64_t serial, unsigned timeout_ms, bool is_exclusive)
 {
     const struct ask ask = {r, serial, p->id, is_exclusive, .sent_ms = clock_steady_ms()};
-    struct buf payload = {0};
+    AUTO_BUF payload = {};
     acked_encode(r, p, buf_reserve(&payload, ACKED_BYTES));
     buf_commit(&payload, ACKED_BYTES);
     buf_put_u64(&payload, (uint64_t)cluster_time_tell(r));
     buf_put_u8(&payload, core_space_tell(r));
     clock_guard_write(&r->clock_guard, clock_steady_ms(), &payload);
-    const bool is_sent = ask_send(ask, LINK_STATUS, buf_slice(&payload), timeout_ms, peer_answered);
-    buf_close(&payload);
-    return is_sent;
+    return ask_send(ask, LINK_STATUS, buf_slice(&payload), timeout_ms, peer_answered);
 }
 
 void status_peer_poll(struct replication *r, struct peer *p, unsigned timeout_ms)
@@ -275,7 +268,7 @@ void status_peer_poll(struct replication *r, struct peer *p, unsigned timeout_ms
 void status_asked(struct replication *r, const struct link *l, struct origin o, struct slice payload)
 {
     acked_check(r, payload);
-    struct buf b = {0};
+    AUTO_BUF b = {};
     struct reader in = {.in = slice_from(payload, ACKED_BYTES)};
     uint64_t time_ms = read_u64(&in);
     uint8_t space = read_u8(&in);
@@ -288,7 +281,6 @@ void status_asked(struct replication *r, const struct link *l, struct origin o, 
     member_report_write(&own, clock_steady_ms(), &b);
     (void)report_0_8_answer_write(l, &own.conditions, &b);
     core_answer(r, o, buf_slice(&b), (struct slice){NULL, 0});
-    buf_close(&b);
 }
 
 void status_poll(struct replication *r)
@@ -371,12 +363,12 @@ void status_self_fill(struct replication *r, struct member_status *m)
     struct lag lag = lag_of_self(r, clock_steady_ms());
     m->lag_ms = lag.ms;
     m->lag_bytes = lag.bytes;
-    member_text_copy(m->name, sizeof m->name, slice_str(r->identity.name));
-    member_text_copy(m->address, sizeof m->address, slice_str(r->advertise));
-    member_text_copy(m->hostname, sizeof m->hostname, slice_str(r->hostname));
-    member_text_copy(m->zone, sizeof m->zone, slice_str(r->zone));
-    member_text_copy(m->version, sizeof m->version, slice_str(MERLION_VERSION));
-    member_text_copy(m->state, sizeof m->state, slice_str(condition_kinds[own_state(r)].code));
+    slice_copy(m->name, sizeof m->name, slice_str(r->identity.name));
+    slice_copy(m->address, sizeof m->address, slice_str(r->advertise));
+    slice_copy(m->hostname, sizeof m->hostname, slice_str(r->hostname));
+    slice_copy(m->zone, sizeof m->zone, slice_str(r->zone));
+    slice_copy(m->version, sizeof m->version, slice_str(MERLION_VERSION));
+    slice_copy(m->state, sizeof m->state, slice_str(condition_kinds[own_state(r)].code));
 }
 
 static enum condition_code silent_state(const struct peer *p, int64_t now)
@@ -400,10 +392,10 @@ static void peer_fill(struct peer *p, struct member_status *m, int64_t now)
                                 .seen_ms_ago = p->up                                 ? 0
                                                : p->hello.node_id || p->status.known ? now - p->seen_ms
                                                                                      : -1};
-    member_text_copy(m->address, sizeof m->address, slice_str(p->address));
-    member_text_copy(m->zone, sizeof m->zone, slice_str(p->status.zone));
-    member_text_copy(m->version, sizeof m->version, slice_str(p->hello.version));
-    member_text_copy(m->state, sizeof m->state, slice_str(condition_kinds[silent_state(p, now)].code));
+    slice_copy(m->address, sizeof m->address, slice_str(p->address));
+    slice_copy(m->zone, sizeof m->zone, slice_str(p->status.zone));
+    slice_copy(m->version, sizeof m->version, slice_str(p->hello.version));
+    slice_copy(m->state, sizeof m->state, slice_str(condition_kinds[silent_state(p, now)].code));
 }
 
 static void record_fill(const struct replication *r, struct store_view *v, struct member_status *m)
@@ -411,14 +403,14 @@ static void record_fill(const struct replication *r, struct store_view *v, struc
     struct store_member x;
     if (store_member_get(v, m->id, &x) != 0)
         return;
-    member_text_copy(m->name, sizeof m->name, x.name);
+    slice_copy(m->name, sizeof m->name, x.name);
     if (m->format == 0) { /* the build of one that this node has not met is what it was when another did */
         m->format = x.format_max;
-        member_text_copy(m->version, sizeof m->version, x.version);
+        slice_copy(m->version, sizeof m->version, x.version);
     }
     /* The operator removes [peer] addresses when the member list has the new addresses, so it must not show the overrides themselves. */
     if (r->c.addresses)
-        member_text_copy(m->address, sizeof m->address, x.address);
+        slice_copy(m->address, sizeof m->address, x.address);
 }
 
 /* The last report of a member that has not answered is not shown. */

@@ -68,8 +68,7 @@ static void fetch_done(struct task *t)
             store_import_abort(&f->import);
         return;
     }
-    struct store_import *i = f->import;
-    f->import = NULL;
+    struct store_import *i = PTR_TAKE(f->import);
     applier_import(r->applier, i, &f->position); /* fetching until the applier says what came of it */
 }
 

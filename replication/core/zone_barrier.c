@@ -20,12 +20,10 @@ static void barrier_end(struct zone_barrier *b, int status)
 /* store_position can be behind the views for a moment. */
 static uint64_t visible_index(struct replication *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(r->store, &v) != 0)
         return raft_last_index(&r->raft);
-    uint64_t index = store_view_index(v);
-    store_view_close(&v);
-    return index;
+    return store_view_index(v);
 }
 
 static void barrier_start(struct task *t)
@@ -52,8 +50,7 @@ void replication_zone_wait(struct replication *r, struct zone_barrier *b)
 
 void zone_barriers_turn(struct replication *r)
 {
-    LIST_EACH(it, tmp, &r->zone_rule.barriers) {
-        struct zone_barrier *b = container_of(it, struct zone_barrier, item);
+    LIST_EACH_OF(struct zone_barrier, b, &r->zone_rule.barriers, item) {
         if (b->index <= replication_zone_index(r))
             barrier_end(b, 0);
         else if (r->zone_rule.away || b->deadline_ms <= clock_steady_ms())

@@ -4,6 +4,7 @@
  *   too many in A: a standby of B votes, too ──► one of A's stops voting. Each exchange makes the zones more alike, so it ends.
  *
  * Who does not say where it is, stands alone; so nothing of this happens without zones. */
+#include "base/split.h"
 #include "replication/core/membership.h"
 #include "replication/zone_set.h"
 
@@ -79,12 +80,10 @@ static unsigned rank(struct slice wish, struct slice name, const char *zone)
 {
     unsigned place = 0;
     while (wish.n) {
-        size_t n = slice_find(wish, ' ');
-        struct slice word = slice_first(wish, n);
+        struct slice word = split_next(&wish, ' ');
         if (word.n && (slice_eq(word, name) || slice_eq(word, slice_str(zone))))
             return place;
         place += word.n > 0;
-        wish = slice_from(wish, n + 1);
     }
     return place;
 }
@@ -97,13 +96,11 @@ static unsigned rank_of(struct replication *r, struct store_view *v, struct slic
 
 unsigned zone_rank(struct replication *r, uint64_t id)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice wish;
     if (store_view_open(r->store, &v) != 0)
         return 0;
-    unsigned place = store_setting_get(v, SLICE_LITERAL("leader.prefer"), &wish) == 0 ? rank_of(r, v, wish, id) : 0;
-    store_view_close(&v);
-    return place;
+    return store_setting_get(v, SLICE_LITERAL("leader.prefer"), &wish) == 0 ? rank_of(r, v, wish, id) : 0;
 }
 
 /* Whoever takes over is up as long as this node leads: one that ends again and again is left alone. So leadership moves at most

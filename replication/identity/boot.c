@@ -43,7 +43,7 @@ static int number_read(int dir, const char *name, struct number *n_r, struct err
 
 static int number_write(int dir, struct number have[2], uint64_t boot, struct err_detail *e)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     buf_printf(&b, "boot %" PRIu64, boot);
     uint64_t sum = checksum64(buf_slice(&b));
     buf_printf(&b, "\nchecksum %016" PRIx64 "\n", sum);
@@ -53,7 +53,6 @@ static int number_write(int dir, struct number have[2], uint64_t boot, struct er
         rv = identity_dir_overwrite(dir, names[at], buf_slice(&b), e);
     if (rv == 0 && have[other].status == ERR_NOTFOUND) /* from now on there are two: also when the disk fills up */
         identity_dir_write(dir, names[other], buf_slice(&b), NULL);
-    buf_close(&b);
     return rv;
 }
 

@@ -10,7 +10,6 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
-#include <stdio.h>
 
 enum { YEARS = 20, SHOWN_MAX = 24 /* with one a month: who was away for two years joins anew */ };
 
@@ -197,13 +196,11 @@ static int64_t restore_time_of(struct seal *seal, const X509 *cert)
 {
     char text[2 * PROOF_SIZE + 2];
     uint8_t proof[PROOF_SIZE];
-    struct buf time = {0};
+    AUTO_BUF time = {};
     const int n = X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_description, text, sizeof text);
     const bool is_valid = n == 2 * PROOF_SIZE && hex_decode(slice_make(text, (size_t)n), proof, sizeof proof) == 0 &&
                           seal_open(seal, PROOF_NAME, slice_make(proof, sizeof proof), &time) == 0;
-    const int64_t time_ms = is_valid ? (int64_t)get_le64(buf_slice(&time).p) : 0;
-    buf_close(&time);
-    return time_ms;
+    return is_valid ? (int64_t)get_le64(buf_slice(&time).p) : 0;
 }
 
 /* For identity_peer_restored_ms: OpenSSL keeps no certificate that was rejected. The first one is shown last. */
@@ -246,8 +243,7 @@ SSL_SESSION *identity_psk_session(SSL *ssl, const char *secret)
     if (!s || !cipher || EVP_Digest(b.base, buf_len(&b), key, &n, EVP_sha256(), NULL) != 1 ||
         SSL_SESSION_set1_master_key(s, key, sizeof key) != 1 || SSL_SESSION_set_cipher(s, cipher) != 1 ||
         SSL_SESSION_set_protocol_version(s, TLS1_3_VERSION) != 1) {
-        SSL_SESSION_free(s);
-        s = NULL;
+        SSL_SESSION_free(PTR_TAKE(s));
     }
     mem_wipe(key, sizeof key);
     buf_wipe(&b);

@@ -35,22 +35,17 @@ static void identity_file_close(struct identity_file *f)
 static bool text_ok(const char *s, size_t min, size_t max)
 {
     size_t n = strlen(s);
-    for (size_t i = 0; i < n; i++)
-        if ((unsigned char)s[i] <= ' ' || s[i] == 127)
-            return false;
-    return n >= min && n <= max;
+    return n >= min && n <= max && !slice_has_control(slice_str(s)) && !strchr(s, ' ');
 }
 
 static int identity_file_write(int dir, const struct identity_file *f, struct err_detail *e)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     buf_printf(&b, "%s\ncluster %016" PRIx64 "\nnode %" PRIu64 "\ninstance %016" PRIx64 "\nfirst %d\n", HEADING,
                f->cluster_id, f->node_id, f->instance, f->first);
     buf_printf(&b, "name %s\n", f->name);
     buf_printf(&b, "checksum %016" PRIx64 "\n", checksum64(buf_slice(&b)));
-    int rv = identity_dir_write(dir, "identity", buf_slice(&b), e);
-    buf_close(&b);
-    return rv;
+    return identity_dir_write(dir, "identity", buf_slice(&b), e);
 }
 
 /* One "name value" line into its field; false for what is not understood. */
@@ -144,11 +139,9 @@ static int seal_write(int dir, const struct seal_keys *k, struct err_detail *e)
 
 static int roster_keep(int dir, const char *name, const struct roster *r, struct err_detail *e)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     roster_write(r, &b);
-    int rv = identity_dir_write(dir, name, buf_slice(&b), e);
-    buf_close(&b);
-    return rv;
+    return identity_dir_write(dir, name, buf_slice(&b), e);
 }
 
 static int roster_keep_in(const char *data_dir, const char *name, const struct roster *r, struct err_detail *e)

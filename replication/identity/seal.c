@@ -7,7 +7,6 @@
 
 #include <inttypes.h>
 #include <pthread.h>
-#include <stdio.h>
 
 enum { FORMAT = 1, NONCE_AT = 1 + 4, HEAD_N = NONCE_AT + GCM_NONCE_SIZE };
 
@@ -94,8 +93,7 @@ void seal_free(struct seal **s)
         pthread_mutex_destroy(&(*s)->lock);
         mem_wipe(&(*s)->keys, sizeof(*s)->keys);
     }
-    mem_free(*s);
-    *s = NULL;
+    mem_free(PTR_TAKE(*s));
 }
 
 void seal_get(struct seal *s, struct seal_keys *k_r)

@@ -5,7 +5,6 @@
 #include "base/mem.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 struct roster_member *roster_find(struct roster *r, uint64_t id)
 {
@@ -119,8 +118,7 @@ void trust_free(struct trust **t)
         identity_pair_drop(*t);
         pthread_mutex_destroy(&(*t)->lock);
     }
-    mem_free(*t);
-    *t = NULL;
+    mem_free(PTR_TAKE(*t));
 }
 
 void trust_set(struct trust *t, const struct roster *r)

@@ -1,7 +1,5 @@
 #include "replication/links/frame.h"
 
-#include <stdio.h>
-
 /* Offsets in the header. The length counts what follows it. */
 enum { AT_TYPE = 4, AT_FLAGS = 5, AT_ZERO = 6, AT_REQUEST = 8, LENGTH_BYTES = 4 };
 static const uint8_t MAGIC[4] = {'M', 'R', 'L', 'N'};

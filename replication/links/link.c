@@ -167,8 +167,7 @@ static void timer_closed(uv_handle_t *h)
 
 void link_close(struct link **l)
 {
-    struct link *it = *l;
-    *l = NULL;
+    struct link *it = PTR_TAKE(*l);
     if (!it || it->closed)
         return;
     it->closed = true;

@@ -1,10 +1,10 @@
 #include "replication/links/internal.h"
 
 #include "base/log.h"
+#include "io/loop.h"
 #include "io/resolver.h"
 
 #include <netdb.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -40,11 +40,6 @@ static int address_resolve(const char *address, union resolver_address *out, str
     return 0;
 }
 
-static void tcp_freed(uv_handle_t *h)
-{
-    mem_free(h);
-}
-
 /* An IPv4 address, or an IPv6 client's /64, as a number. */
 static uint64_t network_of(const uv_tcp_t *tcp)
 {
@@ -71,8 +66,7 @@ static void place_make(struct link_listener *l)
 {
     struct link *out = NULL;
     unsigned most = 0;
-    LIST_EACH(it, next, &l->pending) {
-        struct link *pending = container_of(it, struct link, item);
+    LIST_EACH_OF(struct link, pending, &l->pending, item) {
         unsigned n = out && pending->from == out->from ? most : pending_of(l, pending->from);
         if (n > most) {
             most = n;
@@ -95,7 +89,7 @@ static void connection_new(uv_stream_t *server, int status)
         return;
     }
     if (uv_accept(server, (uv_stream_t *)tcp) != 0) {
-        uv_close((uv_handle_t *)tcp, tcp_freed);
+        uv_close((uv_handle_t *)tcp, loop_free_handle);
         return;
     }
     if (l->pending_n >= PENDING_MAX)
@@ -156,8 +150,7 @@ unsigned link_listener_port(const struct link_listener *l)
 
 void link_listener_close(struct link_listener **l)
 {
-    struct link_listener *it = *l;
-    *l = NULL;
+    struct link_listener *it = PTR_TAKE(*l);
     if (!it)
         return;
     while (!list_empty(&it->pending)) {

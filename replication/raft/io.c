@@ -1,7 +1,6 @@
 #include "replication/raft/io.h"
 
 #include "base/clock.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/task.h"
 #include "replication/raft/descriptor.h"
@@ -248,8 +247,7 @@ static int guard_append(struct raft_io *io, struct raft_io_append *req, const st
 /* What was under way and is cut off now must not raise the mark when it ends. */
 static void appends_clip(struct list *appends, uint64_t index)
 {
-    LIST_EACH(it, tmp, appends) {
-        struct guard_append *a = container_of(it, struct guard_append, item);
+    LIST_EACH_OF(struct guard_append, a, appends, item) {
         if (a->last >= index) {
             a->last = index - 1;
             a->last_term = 0; /* that of what is left is not known here */
@@ -610,8 +608,7 @@ static void guard_close(struct raft_io *io, raft_io_close_cb cb)
     sends_finish(g, RAFT_CANCELED);
     mark_flusher_stop(&g->flusher);
     unmarked_finish(g, UINT64_MAX, RAFT_CANCELED);
-    struct raft_io_snapshot_put *held = g->held.req;
-    g->held.req = NULL;
+    struct raft_io_snapshot_put *held = PTR_TAKE(g->held.req);
     if (held)
         held->cb(held, RAFT_CANCELED);
     g->inner.close(io, cb);

@@ -84,18 +84,16 @@ static int slots_make(struct mark *m)
 /* Under another name first: a mark that is there is whole, wherever the process dies. */
 static int mark_make(struct mark *m, const char *path)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     mark_close(m);
     m->fresh = true;
     buf_append_str(&name, path);
     buf_append_str(&name, ".new");
-    buf_append_byte(&name, 0);
-    const char *made = (const char *)buf_slice(&name).p;
+    const char *made = buf_terminate(&name);
     m->fd = open(made, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     int rc = m->fd >= 0 ? slots_make(m) : err_from_errno(errno);
     if (rc == 0)
         rc = err_from_errno(rename(made, path) == 0 ? file_sync_parent(path) : errno);
-    buf_close(&name);
     return rc;
 }
 

@@ -17,8 +17,8 @@ static uint64_t global_of(const struct mirror_place *p, uint64_t account)
 /* False: nothing is left to do for the domain. */
 static bool job_export(const struct mirror_place *p, struct schedule_job job, uint32_t progress, struct buf *out)
 {
-    struct arena a = {0};
-    struct buf accounts = {0};
+    AUTO_ARENA a = {};
+    AUTO_BUF accounts = {};
     job.epoch = store_schedule_job_is_withdrawn(p->view, &job);
     job.owner = global_of(p, job.owner);
     job.actor = global_of(p, job.actor);
@@ -36,8 +36,6 @@ static bool job_export(const struct mirror_place *p, struct schedule_job job, ui
         buf_put_u32(out, progress);
         buf_append(out, packed.p, packed.n <= JOB_BYTES_MAX ? packed.n : 0);
     }
-    buf_close(&accounts);
-    arena_close(&a);
     return has_work;
 }
 
@@ -58,7 +56,7 @@ static bool job_leave(const struct mirror_place *p, uint64_t id)
 {
     struct store_schedule_job stored;
     struct schedule_job job;
-    struct buf accounts = {0};
+    AUTO_BUF accounts = {};
     if (store_schedule_job_next(p->view, id, &stored) != 0 || stored.id != id)
         return true;
     if (!schedule_job_unpack(stored.value, &job))
@@ -74,7 +72,6 @@ static bool job_leave(const struct mirror_place *p, uint64_t id)
         schedule_job_put(p->store, id, stored.progress, schedule_job_pack(&p->store->command_arena, &job));
     else
         schedule_job_drop(p->store, id);
-    buf_close(&accounts);
     return !stays;
 }
 
@@ -89,7 +86,7 @@ static bool account_import(const struct mirror_place *p, uint64_t *id)
 static void job_put(const struct mirror_place *p, const struct mirror_item *item)
 {
     struct schedule_job job;
-    struct buf accounts = {0};
+    AUTO_BUF accounts = {};
     uint64_t id = item->key.n == 8 ? get_be64(item->key.p) : 0;
     if (id == 0 || id > p->modseq || !schedule_job_unpack(slice_from(item->value, 4), &job))
         return;
@@ -106,7 +103,6 @@ static void job_put(const struct mirror_place *p, const struct mirror_item *item
     job.epoch += store_schedule_epoch(p->view, job.owner, job.actor);
     if (is_valid && has_work && job.created_s >= 0 && job_leave(p, id))
         schedule_job_put(p->store, id, progress, schedule_job_pack(&p->store->command_arena, &job));
-    buf_close(&accounts);
 }
 
 static void job_remove(const struct mirror_place *p, struct slice key)

@@ -38,11 +38,10 @@ static const struct stream_type grant_type =
 static bool item_dump(void *arg, const struct dav_item *item)
 {
     struct account_dump *d = arg;
-    struct buf bytes = {0};
+    AUTO_BUF bytes = {};
     if (store_dav_item_read(d->view, item, &bytes))
         d->status = ERR_CORRUPT;
     dump_record(d, &item_type, &(struct content){*item, buf_slice(&bytes)});
-    buf_close(&bytes);
     return d->status == 0;
 }
 
@@ -100,8 +99,7 @@ void dav_stream_close(struct account_load *l)
     arena_close(&l->dav->arena);
     arena_close(&l->dav->batch);
     number_map_close(&l->dav->purged);
-    mem_free(l->dav);
-    l->dav = NULL;
+    mem_free(PTR_TAKE(l->dav));
 }
 
 /* The id of the account's collection that has this one's name, or DAV_ID_ANY. */

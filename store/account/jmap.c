@@ -54,13 +54,12 @@ static void snoozes_dump(struct account_dump *d)
 {
     struct email_entry at = SNOOZE_END;
     struct store_email e;
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     while (d->status == 0 && store_snooze_previous(d->view, d->account->id, d->mailbox->id, &at)) {
         if (store_email_get(d->view, &a, d->account->id, at.handle, &e) == 0)
             dump_record(d, &snooze_type, &(struct snooze){e.hash, at.received_ms});
         arena_reset(&a);
     }
-    arena_close(&a);
 }
 
 static void dump_mailbox(struct account_dump *d)

@@ -25,7 +25,7 @@ static bool has_changed(const struct mirror_place *p, enum email_type type, uint
 /* A submission's queue item is local, so it is taken from the value `local`; none if that is empty. */
 static void value_append(uint64_t type, struct slice value, struct slice local, struct buf *out)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct submission r, old;
     if (type == EMAIL_TYPE_SUBMISSION && submission_read(value, &a, &r)) {
         r.item = submission_read(local, &a, &old) ? old.item : 0;
@@ -33,7 +33,6 @@ static void value_append(uint64_t type, struct slice value, struct slice local, 
     } else {
         buf_append_slice(out, value);
     }
-    arena_close(&a);
 }
 
 static bool object_convert(const struct mirror_place *p, struct mirror_scan *scan, struct mirror_item *item)

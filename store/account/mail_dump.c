@@ -47,7 +47,7 @@ static bool uidl_take(void *record, uint32_t uid, struct slice uidl)
 static bool message_dump(void *arg, const struct store_message *m)
 {
     struct account_dump *d = arg;
-    struct buf slots = {0};
+    AUTO_BUF slots = {};
     KEYWORD_SET_EACH(slot, &m->keywords)
         buf_put_u16(&slots, (uint16_t)slot);
     struct stream_message record = {.uid = m->uid,
@@ -61,7 +61,6 @@ static bool message_dump(void *arg, const struct store_message *m)
     if (store_summary(d->view, m->email_id, &record.summary) != 0)
         d->status = ERR_CORRUPT;
     dump_record(d, &stream_type_message, &record);
-    buf_close(&slots);
     return d->status == 0;
 }
 

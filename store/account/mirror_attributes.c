@@ -3,7 +3,6 @@
 #include "store/account/sections.h"
 #include "store/address_release.h"
 #include "store/apply/attribute_state.h"
-#include "store/apply/rename_state.h"
 #include "store/tables/attribute_schema.h"
 #include "store/tables/global_id_schema.h"
 
@@ -141,10 +140,9 @@ void attribute_store(struct store *s, struct attribute_owner owner, struct slice
 
 void attribute_put(const struct mirror_place *p, struct attribute_owner owner, struct slice name, struct slice value)
 {
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
     if (value_convert(p, name, value, true, &stored))
         attribute_store(p->store, owner, name, buf_slice(&stored));
-    buf_close(&stored);
 }
 
 /* ---- accounts and the domain. The maps of imports grow with the mail, and so are a section of their own ---- */

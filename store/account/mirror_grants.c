@@ -44,10 +44,9 @@ static void role_scan(const struct mirror_place *p, struct mirror_scan *scan)
 static void role_put(const struct mirror_place *p, const struct mirror_item *item)
 {
     char name[ROLE_KEY_SIZE];
-    struct buf grant = {0};
+    AUTO_BUF grant = {};
     if (grant_import(p, item->value, &grant))
         attribute_store(p->store, owner_cluster(), role_key(p->account, name), buf_slice(&grant));
-    buf_close(&grant);
 }
 
 static void role_remove(const struct mirror_place *p, struct slice key)
@@ -83,14 +82,13 @@ bool token_export(const struct mirror_place *p, struct slice value, struct buf *
 bool token_import(const struct mirror_place *p, struct slice value, struct buf *out)
 {
     struct token_record t;
-    struct buf grant = {0};
+    AUTO_BUF grant = {};
     bool is_valid = token_record_decode(value, &t) && line_check(t.created_by) && grant_import(p, t.grant, &grant);
     if (is_valid) {
         t.maker = mirror_account_local(p, t.maker);
         t.grant = buf_slice(&grant);
         token_record_encode(&t, out);
     }
-    buf_close(&grant);
     return is_valid;
 }
 
@@ -114,7 +112,7 @@ static void tokens_scan(const struct mirror_place *p, struct mirror_scan *scan)
 static void token_put(const struct mirror_place *p, const struct mirror_item *item)
 {
     struct slice old;
-    struct buf token = {0};
+    AUTO_BUF token = {};
     if (!key_starts(item->key, SLICE_LITERAL(TOKEN_PREFIX)) || item->key.n >= TOKEN_KEY_SIZE || !line_check(item->key))
         return;
     bool has_place = batch_attribute_get(p->store, owner_cluster(), item->key, &old)
@@ -122,7 +120,6 @@ static void token_put(const struct mirror_place *p, const struct mirror_item *it
                          : store_token_count(p->view) < TOKENS_MAX;
     if (has_place && token_import(p, item->value, &token))
         attribute_store(p->store, owner_cluster(), item->key, buf_slice(&token));
-    buf_close(&token);
 }
 
 static void token_remove(const struct mirror_place *p, struct slice key)

@@ -4,7 +4,6 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/domain_limits.h"
 #include "store/apply/rename_state.h"
-#include "store/hidden.h"
 
 enum { PASSWORD_BYTES_MAX = 1024, WARNINGS = 2 /* store/apply/quota.c */ };
 

@@ -78,8 +78,7 @@ static void attributes_free(struct account_load *l)
 {
     if (l->attributes)
         arena_close(&l->attributes->arena);
-    mem_free(l->attributes);
-    l->attributes = NULL;
+    mem_free(PTR_TAKE(l->attributes));
 }
 
 static int attributes_flush(struct account_load *l)

@@ -49,7 +49,7 @@ bool address_changes_are_recorded(struct store *s)
  * the peer's references to the address's next owner. */
 static void peers_record(struct store *s, struct address_change c)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     c.number = s->st.next_mailbox++;
     c.time_ms = s->st.time_ms;
     address_change_write(&value, &c);
@@ -59,7 +59,6 @@ static void peers_record(struct store *s, struct address_change c)
         (void)snprintf(name, sizeof name, ADDRESS_CHANGE_PREFIX "%.*s/%016" PRIx64, (int)id.n, id.p, c.number);
         batch_attribute_set(s, owner_cluster(), slice_str(name), buf_slice(&value));
     }
-    buf_close(&value);
 }
 
 void address_change_record(struct store *s, enum address_change_kind kind, struct slice address,

@@ -78,13 +78,12 @@ void address_history_free(struct store *s, struct slice name, struct slice succe
     if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS)
         return;
     struct key k;
-    struct buf value = {0};
+    AUTO_BUF value = {};
     const struct freed_name old = freed_name_get(batch_reader(s), name);
     buf_put_u64(&value, (uint64_t)s->st.time_ms);
     buf_put_u64(&value, (uint64_t)(slice_eq(old.successor, successor) ? old.other_ms : old.last_ms));
     buf_append_slice(&value, successor);
     batch_setting_put(s, freed_name_key(&k, name), buf_slice(&value));
-    buf_close(&value);
 }
 
 static void id_put(struct store *s, struct slice domain, uint64_t id)

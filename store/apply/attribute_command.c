@@ -7,15 +7,13 @@ Merlion__AttributesSet *attributes_command(struct arena *a, Merlion__Command *c)
 {
     merlion__command__init(c);
     c->op_case = MERLION__COMMAND__OP_ATTRIBUTES_SET;
-    c->attributes_set = arena_alloc(a, sizeof *c->attributes_set);
-    merlion__attributes_set__init(c->attributes_set);
+    c->attributes_set = PROTO_NEW(a, AttributesSet, attributes_set);
     return c->attributes_set;
 }
 
 static Merlion__AttributeOwner *owner_message(struct arena *a, struct attribute_owner owner)
 {
-    Merlion__AttributeOwner *m = arena_alloc(a, sizeof *m);
-    merlion__attribute_owner__init(m);
+    Merlion__AttributeOwner *m = PROTO_NEW(a, AttributeOwner, attribute_owner);
     m->cluster = owner.kind == OWNER_CLUSTER;
     if (owner.kind == OWNER_ACCOUNT)
         m->account = owner.account;
@@ -36,8 +34,7 @@ Merlion__AttributeChange *attributes_command_add(struct arena *a, Merlion__Attri
             grown[i] = set->changes[i];
         set->changes = grown;
     }
-    Merlion__AttributeChange *change = arena_alloc(a, sizeof *change);
-    merlion__attribute_change__init(change);
+    Merlion__AttributeChange *change = PROTO_NEW(a, AttributeChange, attribute_change);
     change->owner = owner_message(a, owner);
     change->name = binary_copy(a, name);
     change->value = binary_copy(a, value);

@@ -159,18 +159,15 @@ static void tell(struct store *s)
 {
     const struct store_events *e = &s->events;
     news_tell(s);
-    LIST_EACH(it, next, &s->mailboxes) {
-        struct mailbox *m = container_of(it, struct mailbox, order);
+    LIST_EACH_OF(struct mailbox, m, &s->mailboxes, order) {
         struct store_change c = {
             .account = m->r.account, .mailbox = m->id, .by = m->by, .since = m->since, .uidnext = m->uidnext};
         if (m->changed && e->changed)
             e->changed(e->arg, &c);
     }
-    LIST_EACH(it2, next2, &s->accounts) {
-        struct account *a = container_of(it2, struct account, order);
+    LIST_EACH_OF(struct account, a, &s->accounts, order)
         if (a->barred && e->account_barred)
             e->account_barred(e->arg, a->id);
-    }
     for (size_t i = 0; e->body_freed && i < s->freed_n; i++)
         e->body_freed(e->arg, &s->freed[i]);
     if (s->cluster_changed && e->cluster_changed)

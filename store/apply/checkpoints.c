@@ -1,7 +1,6 @@
 #include "store/apply/checkpoints.h"
 
 #include "base/clock.h"
-#include "base/log.h"
 #include "base/wait.h"
 
 enum { TRIES = 1000, PAGES_MAX = 2048 };
@@ -81,8 +80,7 @@ int checkpoints_start(struct store_env *env, struct checkpoint **file, struct ch
         return rc;
     struct checkpoints *c = mem_zalloc(sizeof *c);
     c->view = v;
-    c->file = *file;
-    *file = NULL;
+    c->file = PTR_TAKE(*file);
     atomic_init(&c->index, v->index);
     pthread_mutex_init(&c->lock, NULL);
     wait_init(&c->wake);
@@ -93,8 +91,7 @@ int checkpoints_start(struct store_env *env, struct checkpoint **file, struct ch
 
 void checkpoints_stop(struct checkpoints **cp, bool last)
 {
-    struct checkpoints *c = *cp;
-    *cp = NULL;
+    struct checkpoints *c = PTR_TAKE(*cp);
     if (!c)
         return;
     pthread_mutex_lock(&c->lock);

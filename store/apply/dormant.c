@@ -6,7 +6,6 @@
 #include "store/secured.h"
 #include "store/tables/address_history_schema.h"
 #include "store/tables/attribute_schema.h"
-#include "store/tables/text.h"
 
 /* Replicas must agree on these. */
 enum {
@@ -71,7 +70,7 @@ static bool record_load(struct store *s, struct slice address, struct dormant *d
 static size_t record_save(struct store *s, struct slice address, struct dormant *d, struct slice added)
 {
     const struct home home = home_of(s, address);
-    struct buf value = {0};
+    AUTO_BUF value = {};
     if (d)
         dormant_write(&value, d);
     if (d && buf_len(&value) + added.n > ATTRIBUTE_VALUE_MAX) {
@@ -82,9 +81,7 @@ static size_t record_save(struct store *s, struct slice address, struct dormant 
         buf_append_slice(&value, added);
     }
     batch_attribute_set(s, home.owner, home.name, buf_slice(&value));
-    size_t work = RECORD_WORK + buf_len(&value) / RECORD_WORK_BYTES;
-    buf_close(&value);
-    return work;
+    return RECORD_WORK + buf_len(&value) / RECORD_WORK_BYTES;
 }
 
 static void record_drop(struct store *s, struct slice address)
@@ -220,7 +217,7 @@ size_t dormant_note(struct store *s, struct slice removed, struct dormant_refere
     struct dormant d;
     if (!record_load(s, removed, &d) || d.state != DORMANT_COLLECTING)
         return 0;
-    struct buf added = {0};
+    AUTO_BUF added = {};
     r.stamp = stamp_ensure(s, r.owner, place_id(r.place));
     r.address = address_renamed(s, r.address);
     if (r.owner.name.n > 0)
@@ -228,9 +225,7 @@ size_t dormant_note(struct store *s, struct slice removed, struct dormant_refere
     d.truncated |= r.stamp == 0;
     if (r.stamp)
         dormant_reference_write(&added, r, own_domain(s, removed));
-    size_t work = record_save(s, removed, &d, buf_slice(&added));
-    buf_close(&added);
-    return work;
+    return record_save(s, removed, &d, buf_slice(&added));
 }
 
 size_t dormant_end(struct store *s, struct slice address)
@@ -285,15 +280,15 @@ static bool reference_update(struct store *s, struct slice alias, struct dormant
         r->owner.name = in_primary(s, r->owner.name);
     if (r->owner.kind == OWNER_ALIAS)
         r->owner.name = batch_address_stored(s, r->owner.name);
-    if (!slice_eq(own_domain(s, ascii_lower(&s->command_arena, r->address)), address_domain(alias)))
+    if (!slice_eq(own_domain(s, arena_lower(&s->command_arena, r->address)), address_domain(alias)))
         r->address = arena_copy(&s->command_arena, address_at(&k, r->address, address_domain(alias)));
     r->address = address_renamed(s, r->address);
     const struct attribute_owner home = home_of(s, alias).owner;
     if (home.kind == OWNER_ACCOUNT &&
-        address_path_find(batch_reader(s), &s->command_arena, ascii_lower(&s->command_arena, r->address)).account !=
+        address_path_find(batch_reader(s), &s->command_arena, arena_lower(&s->command_arena, r->address)).account !=
             home.account)
         r->address = alias; /* the user has come back under another address */
-    struct slice named = in_primary(s, ascii_lower(&s->command_arena, r->address));
+    struct slice named = in_primary(s, arena_lower(&s->command_arena, r->address));
     return stamp_get(s, r->owner, place_id(r->place)) == r->stamp && named.n > 0 &&
            (slice_eq(named, alias) || !address_lookup(batch_reader(s), named, &value));
 }

@@ -66,11 +66,9 @@ bool filter_script_rename(struct slice text, struct slice from, struct slice to,
         return false;
     const struct slice rules = slice_first(text, strlen(HEAD) + slice_find(slice_from(text, strlen(HEAD)), '\r'));
     const struct slice commands = slice_from(text, rules.n);
-    struct buf quoted = {0};
+    AUTO_BUF quoted = {};
     quoted_write(from, &quoted);
-    bool changed = folders_agree(rules, commands) &&
-                   folders_replace(rules, SLICE_LITERAL(RULE_FOLDER), buf_slice(&quoted), to, out) &&
-                   folders_replace(commands, SLICE_LITERAL(FILEINTO), buf_slice(&quoted), to, out);
-    buf_close(&quoted);
-    return changed;
+    return folders_agree(rules, commands) &&
+           folders_replace(rules, SLICE_LITERAL(RULE_FOLDER), buf_slice(&quoted), to, out) &&
+           folders_replace(commands, SLICE_LITERAL(FILEINTO), buf_slice(&quoted), to, out);
 }

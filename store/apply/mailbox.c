@@ -323,8 +323,7 @@ static void account_flush(struct store *s, struct account *a)
 void batch_caches_flush(struct store *s)
 {
     struct key k;
-    LIST_EACH(it, next, &s->mailboxes) {
-        struct mailbox *m = container_of(it, struct mailbox, order);
+    LIST_EACH_OF(struct mailbox, m, &s->mailboxes, order) {
         if (!m->dirty)
             continue;
         struct buf *b = batch_value(s);

@@ -23,12 +23,10 @@ uint64_t store_modseq_at(struct store_view *v, uint64_t index)
 
 uint64_t store_committed_modseq_at(struct store *s, uint64_t index)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s, &v))
         return (index + 1) * ENTRY_COMMANDS_MAX - 1;
-    uint64_t modseq = store_modseq_at(v, index);
-    store_view_close(&v);
-    return modseq;
+    return store_modseq_at(v, index);
 }
 
 uint64_t store_batch_index(const struct store *s)

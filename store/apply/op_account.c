@@ -53,7 +53,7 @@ void migration_address_vacate(struct store *s, struct slice address)
 static void migration_enroll(struct store *s, const struct account *a, struct slice delivery)
 {
     char name[MIGRATION_NAME_SIZE];
-    struct buf value = {0};
+    AUTO_BUF value = {};
     if (delivery.n == 0)
         return;
     const struct migration_entry entry = {.is_staged = slice_eq(delivery, SLICE_LITERAL(MIGRATION_OLD)),
@@ -61,7 +61,6 @@ static void migration_enroll(struct store *s, const struct account *a, struct sl
     migration_entry_write(&entry, &value);
     batch_attribute_set(s, owner_domain(address_domain(a->r.address)), migration_entry_name(a->id, name),
                         buf_slice(&value));
-    buf_close(&value);
 }
 
 static int user_add_check(struct store *s, const Merlion__UserAdd *u, struct slice *address_r, const char **why_r)
@@ -288,7 +287,7 @@ void op_user_remove(struct store *s, const Merlion__Command *c, Merlion__Result 
     const char *why;
     if (!a)
         return;
-    if (address_primary_check(s, ascii_lower(&s->command_arena, slice_str(c->user_remove->address)), &why)) {
+    if (address_primary_check(s, arena_lower(&s->command_arena, slice_str(c->user_remove->address)), &why)) {
         op_refuse(r, ERR_CONFLICT, why);
         return;
     }

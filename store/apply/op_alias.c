@@ -20,20 +20,9 @@ static struct slice foreign_target(struct store *s, struct slice given, struct s
 
 /* ---- lists of targets: addresses with a NUL between them ---- */
 
-static bool targets_have(struct slice targets, struct slice one)
-{
-    while (targets.n)
-        if (slice_ieq(split_next(&targets, 0), one))
-            return true;
-    return false;
-}
-
 static size_t targets_count(struct slice targets)
 {
-    size_t n = targets.n > 0;
-    for (size_t i = 0; i < targets.n; i++)
-        n += targets.p[i] == 0;
-    return n;
+    return (targets.n > 0) + slice_count(targets, 0);
 }
 
 static void targets_append(struct buf *targets, struct slice one)
@@ -64,7 +53,7 @@ static int targets_take(struct store *s, const Merlion__AliasAdd *add, struct sl
             return ERR_INVALID;
         if (!domain_known(s, address_domain(target)))
             target = foreign_target(s, slice_str(add->targets[i]), target);
-        if (!targets_have(buf_slice(targets), target))
+        if (!split_ihas(buf_slice(targets), 0, target))
             targets_append(targets, target);
     }
     *why_r = "an alias has at most 1000 targets";
@@ -136,7 +125,7 @@ static void history_record(struct store *s, struct slice address, struct slice t
     struct slice old;
     if (alias_find(s, address, &old) != 0 || targets_count(old) != 1 || slice_eq(old, targets))
         return;
-    if (targets_have(targets, old))
+    if (split_ihas(targets, 0, old))
         address_history_share(s, address);
     else
         address_history_end(s, address);
@@ -182,7 +171,7 @@ static void references_end(struct store *s, struct slice address, struct slice t
 void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct slice address;
-    struct buf targets = {0};
+    AUTO_BUF targets = {};
     const char *why;
     int rc = add_check(s, c->alias_add, &address, &targets, &why);
     if (rc) {
@@ -208,7 +197,6 @@ void op_alias_add(struct store *s, const Merlion__Command *c, Merlion__Result *r
             removal_undo(s, address, buf_slice(&targets));
         }
     }
-    buf_close(&targets);
 }
 
 /* ---- remove ---- */
@@ -225,14 +213,14 @@ static int targets_drop(struct store *s, const Merlion__AliasRemove *m, struct s
         if (!address_check(&s->command_arena, slice_str(m->targets[i]), &target))
             rc = ERR_INVALID;
         *why_r = "the alias does not lead there";
-        if (rc == 0 && !targets_have(old, target))
+        if (rc == 0 && !split_ihas(old, 0, target))
             rc = ERR_NOTFOUND;
         if (rc == 0)
             targets_append(&gone, target);
     }
     while (rc == 0 && old.n) {
         struct slice target = split_next(&old, 0);
-        if (!targets_have(buf_slice(&gone), target))
+        if (!split_ihas(buf_slice(&gone), 0, target))
             targets_append(left, target);
     }
     buf_close(&gone);
@@ -260,7 +248,7 @@ static void alias_del(struct store *s, struct slice address, struct slice target
 void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result *r)
 {
     struct slice address, old;
-    struct buf left = {0};
+    AUTO_BUF left = {};
     const char *why;
     int rc;
     if (!address_check(&s->command_arena, slice_str(c->alias_remove->address), &address))
@@ -275,5 +263,4 @@ void op_alias_remove(struct store *s, const Merlion__Command *c, Merlion__Result
         op_refuse(r, rc, why);
     else
         alias_put(s, address, buf_slice(&left));
-    buf_close(&left);
 }

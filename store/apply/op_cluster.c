@@ -16,12 +16,7 @@ enum { STORE_FORMAT_OWN_SETTINGS = 6 };
 /* Printable ASCII without spaces. */
 static bool setting_name_valid(struct slice name)
 {
-    if (name.n == 0 || name.n > SETTING_NAME_MAX)
-        return false;
-    for (size_t i = 0; i < name.n; i++)
-        if (name.p[i] <= ' ' || name.p[i] >= 0x7f)
-            return false;
-    return true;
+    return name.n > 0 && name.n <= SETTING_NAME_MAX && slice_is_visible(name, "");
 }
 
 /* Apply keeps the progress of its own work in these, and takes a value that does not fit the other records for corruption. */

@@ -3,7 +3,6 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
 #include "store/apply/sieve_state.h"
-#include "store/queue.h"
 #include "store/safe_defaults.h"
 
 #include <inttypes.h>

@@ -63,10 +63,9 @@ struct slice attribute_renamed(struct store *s, struct slice name, struct slice 
 
 static void progress_save(struct store *s, const struct store_domain_rename *r)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     rename_string_write(&text, r);
     batch_setting_put(s, RENAME_SETTING, buf_slice(&text));
-    buf_close(&text);
 }
 
 /* ---- the command ---- */

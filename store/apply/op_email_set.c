@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "store/apply/email_state.h"
 #include "store/apply/sending_allowance.h"
+#include "store/binary.h"
 #include "store/tables/email_keywords.h"
 
 enum { STORE_FORMAT_HEAVY_EMAILS = 5 };
@@ -103,8 +104,7 @@ static int new_load(struct store *s, struct plan *p)
         uint64_t id = c->blob.len == BODY_HASH_SIZE ? batch_email_find(s, slice_make(c->blob.data, c->blob.len)) : 0;
         if (!id || !batch_content_get(s, id, &content))
             return ERR_NOTFOUND;
-        p->body = arena_alloc(&s->command_arena, sizeof *p->body);
-        merlion__body__init(p->body);
+        p->body = PROTO_NEW(&s->command_arena, Body, body);
         p->body->hash = c->blob;
         p->body->size = content.size;
     }
@@ -256,8 +256,7 @@ static int plan_make(struct store *s, struct plan *p)
 static Merlion__EmailEffect *effect_add(struct store *s, struct plan *p, Merlion__EmailEffect__Kind kind,
                                         uint64_t mailbox, uint32_t uid)
 {
-    Merlion__EmailEffect *e = arena_alloc(&s->command_arena, sizeof *e);
-    merlion__email_effect__init(e);
+    Merlion__EmailEffect *e = PROTO_NEW(&s->command_arena, EmailEffect, email_effect);
     e->kind = kind;
     e->mailbox = mailbox;
     e->uid = uid;

@@ -164,7 +164,7 @@ static void folder_log(struct store *s, const struct account *a, enum folder_eve
             batch_attribute_set(s, owner, arena_copy(&s->command_arena, name), SLICE_LITERAL(""));
     if (!kept_wanted(s, a) || batch_attribute_count(s, owner) >= max)
         return;
-    struct buf b = {};
+    AUTO_BUF b = {};
     buf_printf(&b, DELETED_FOLDER_PREFIX "%016" PRIx64 "%016" PRIx64, (uint64_t)s->st.time_ms, s->modseq);
     const size_t name_n = buf_len(&b);
     buf_put_u64(&b, (uint64_t)s->st.time_ms);
@@ -172,7 +172,6 @@ static void folder_log(struct store *s, const struct account *a, enum folder_eve
     buf_put_u8(&b, m->r.use);
     buf_append_slice(&b, m->r.name);
     batch_attribute_set(s, owner, slice_first(buf_slice(&b), name_n), slice_from(buf_slice(&b), name_n));
-    buf_close(&b);
 }
 
 static void mailbox_delete(struct store *s, struct account *a, struct mailbox *m, struct slice name, Merlion__Result *r)

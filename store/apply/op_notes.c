@@ -151,12 +151,11 @@ static int note_check(struct store *s, const Merlion__SetNotes *c, const struct 
 static void notes_tell(struct store *s, const Merlion__SetNotes *c, const struct mailbox *m, enum annotation kind)
 {
     enum annotation its;
-    struct buf names = {0};
+    AUTO_BUF names = {};
     for (size_t i = 0; i < c->n_notes; i++)
         if (name_check(slice_str(c->notes[i]->name), c->mailbox == 0, &its) && its == kind)
             buf_printf(&names, "%s%s", buf_len(&names) ? " " : "", c->notes[i]->name);
     news_notes(s, m, kind, buf_slice(&names));
-    buf_close(&names);
 }
 
 /* Changes the lists, and nothing yet in the state. */

@@ -128,11 +128,9 @@ static uint64_t upload_reference(struct store *s, const Merlion__ObjectSet *o, u
 
 static bool submission_is_pending(struct slice value)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct submission r;
-    bool is_pending = submission_read(value, &arena, &r) && r.undo == SUBMISSION_PENDING;
-    arena_close(&arena);
-    return is_pending;
+    return submission_read(value, &arena, &r) && r.undo == SUBMISSION_PENDING;
 }
 
 /* RFC 8621 7: the oldest records make room, so that they never keep a user from sending. Pending ones have DELAYED_MAX. */

@@ -1,3 +1,4 @@
+#include "base/arena_take.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/submission_state.h"
 #include "store/waiting.h"
@@ -106,20 +107,9 @@ static void recipients_read(const struct queue_leg_record *l, struct recipients 
         r->reply[r->n++] = NULL;
 }
 
-/* At most max octets, whole characters. */
-static struct slice text_cut(const char *text, size_t max)
-{
-    struct slice s = slice_str(text);
-    if (s.n <= max)
-        return s;
-    while (max > 0 && (s.p[max] & 0xc0) == 0x80)
-        max--;
-    return slice_first(s, max);
-}
-
 static void reply_pack(const struct recipients *r, const Merlion__QueueReply *reply, struct buf *b)
 {
-    struct buf addresses = {0};
+    AUTO_BUF addresses = {};
     for (unsigned i = 0; i < r->n; i++) {
         if (r->reply[i] != reply)
             continue;
@@ -127,10 +117,9 @@ static void reply_pack(const struct recipients *r, const Merlion__QueueReply *re
             buf_append_byte(&addresses, 0);
         buf_append_slice(&addresses, r->at[i].address);
     }
-    struct store_queue_reply out = {(uint32_t)reply->kind, text_cut(reply->text, QUEUE_REPLY_MAX),
+    struct store_queue_reply out = {(uint32_t)reply->kind, utf8_cut(slice_str(reply->text), QUEUE_REPLY_MAX),
                                     buf_slice(&addresses)};
     queue_reply_put(b, &out);
-    buf_close(&addresses);
 }
 
 /* Of more than QUEUE_ATTEMPTS_KEPT the first stays, and the last ones. */
@@ -151,21 +140,20 @@ static void attempt_record(struct store *s, const Merlion__QueueLegOutcome *o, c
                            struct queue_leg_record *l)
 {
     struct key k;
-    struct buf replies = {0};
+    AUTO_BUF replies = {};
     for (size_t i = 0; i < o->n_replies; i++)
         reply_pack(r, o->replies[i], &replies);
     struct queue_attempt_record a = {.a = {.at_ms = o->how->at_ms,
                                            .node = o->how->node,
-                                           .host = text_cut(o->how->host, QUEUE_TEXT_MAX),
-                                           .address = text_cut(o->how->address, QUEUE_TEXT_MAX),
-                                           .tls = text_cut(o->how->tls, QUEUE_TEXT_MAX)},
+                                           .host = utf8_cut(slice_str(o->how->host), QUEUE_TEXT_MAX),
+                                           .address = utf8_cut(slice_str(o->how->address), QUEUE_TEXT_MAX),
+                                           .tls = utf8_cut(slice_str(o->how->tls), QUEUE_TEXT_MAX)},
                                      .reply_n = (uint32_t)o->n_replies,
                                      .replies = buf_slice(&replies)};
     history_bound(s, &l->l, &l->history);
     struct buf *b = batch_value(s);
     record_queue_attempt_write(b, &a);
     batch_insert(s, TABLE_QUEUE_ATTEMPT, key_queue_attempt(&k, l->l.item, l->l.leg, l->l.attempts), buf_slice(b));
-    buf_close(&replies);
 }
 
 static void recipients_keep(struct store *s, const struct recipients *r, struct queue_leg_record *l)
@@ -180,8 +168,7 @@ static void recipients_keep(struct store *s, const struct recipients *r, struct 
     }
     batch_queue(s)->recipients -= l->l.recipient_n - n;
     l->l.recipient_n = n;
-    l->recipients = arena_copy(&s->command_arena, buf_slice(&left));
-    buf_close(&left);
+    l->recipients = arena_take(&s->command_arena, &left);
 }
 
 /* Deferred recipients stay, and unless may_fail, so do failed ones that need a report. Returns how many stay. */
@@ -219,7 +206,7 @@ static void statuses_record(struct store *s, const struct recipients *r, const s
     for (unsigned i = 0; i < r->n; i++)
         to[i] =
             (struct submission_recipient){r->at[i].address, r->stays[i] ? DELIVERY_QUEUED : of_kind[r->reply[i]->kind],
-                                          text_cut(r->reply[i]->text, SUBMISSION_REPLY_MAX)};
+                                          utf8_cut(slice_str(r->reply[i]->text), SUBMISSION_REPLY_MAX)};
     submission_attempted(s, item, to, r->n);
 }
 

@@ -188,7 +188,7 @@ static struct buf *script_row(struct store *s, uint64_t account, const struct st
 {
     struct key k;
     struct slice v;
-    struct buf dates = {0};
+    AUTO_BUF dates = {};
     struct dated_script old = {.modified_ms = script->modified_ms};
     if (s->st.format >= STORE_FORMAT_SAFE_DEFAULTS) {
         if (script->version && batch_get(s, TABLE_SCRIPT, key_u64(&k, script->version), &v) &&
@@ -199,7 +199,6 @@ static struct buf *script_row(struct store *s, uint64_t account, const struct st
     }
     struct buf *b = batch_value(s);
     record_dated_script_write(b, buf_slice(&dates), text);
-    buf_close(&dates);
     return b;
 }
 
@@ -541,7 +540,7 @@ bool forward_target_add(struct store *s, uint64_t account, struct slice target, 
             return false;
     if (n >= STORE_FORWARD_TARGETS_MAX)
         return false;
-    struct buf targets = {0};
+    AUTO_BUF targets = {};
     buf_append_slice(&targets, f.targets);
     buf_append_slice(&targets, target);
     buf_append_byte(&targets, 0);
@@ -551,7 +550,6 @@ bool forward_target_add(struct store *s, uint64_t account, struct slice target, 
     record_forward_write(b, &f);
     version_replace(s, &d.sieve.forward, b);
     directory_save(s, &d);
-    buf_close(&targets);
     return true;
 }
 

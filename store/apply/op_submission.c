@@ -144,7 +144,7 @@ static void leg_release(struct store *s, const Merlion__Deliver *d, const Merlio
 {
     struct queue_leg_record l;
     struct store_queue_recipient to;
-    struct buf left = {0};
+    AUTO_BUF left = {};
     unsigned n = 0;
     if (!queue_leg_load(s, i->id, 1, &l))
         return;
@@ -162,7 +162,6 @@ static void leg_release(struct store *s, const Merlion__Deliver *d, const Merlio
         queue_leg_remove(s, i, &l);
         queue_item_settle(s, i);
     }
-    buf_close(&left);
 }
 
 static void statuses_set(struct store *s, const Merlion__Deliver *d, const Merlion__Result *r, uint64_t id)

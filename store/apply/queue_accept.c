@@ -36,10 +36,7 @@ bool delayed_adopt(struct store *s, const struct store_queue_item *i)
 
 static bool is_one_line(struct slice text)
 {
-    for (size_t i = 0; i < text.n; i++)
-        if (text.p[i] < ' ' || text.p[i] == 0x7f)
-            return false;
-    return true;
+    return !slice_has_control(text);
 }
 
 static bool recipients_are_valid(const struct queue_leg_record *l)
@@ -190,7 +187,7 @@ void handover_accept(struct store *s, const Merlion__QueueHandover *h, Merlion__
     char text[HANDOVER_NAME_SIZE];
     const struct slice name = handover_name(HANDOVER_RECEIPT_ATTRIBUTE, h->cluster, text);
     struct reader last = {0};
-    struct buf receipt = {0};
+    AUTO_BUF receipt = {};
     struct store_queue_item item = {0};
     batch_attribute_get(s, owner_cluster(), name, &last.in);
     const uint64_t serial = read_u64(&last);
@@ -213,5 +210,4 @@ void handover_accept(struct store *s, const Merlion__QueueHandover *h, Merlion__
         buf_put_u64(&receipt, handover_mark(&a.item));
     }
     batch_attribute_set(s, owner_cluster(), name, buf_slice(&receipt));
-    buf_close(&receipt);
 }

@@ -87,11 +87,9 @@ static void destination_write(struct store *s, struct destination *d)
 
 void queue_caches_flush(struct store *s)
 {
-    LIST_EACH(it, next, &s->destinations) {
-        struct destination *d = container_of(it, struct destination, order);
+    LIST_EACH_OF(struct destination, d, &s->destinations, order)
         if (d->dirty)
             destination_write(s, d);
-    }
     /* Nothing was ever in the queue: no record. */
     if (s->queue && s->queue->next_item > 1) {
         struct buf *b = batch_value(s);

@@ -13,12 +13,7 @@ enum { FLAGS_KNOWN = 255, NOTIFY_KNOWN = 15 };
 static bool text_valid(const char *text, size_t min, size_t max)
 {
     size_t n = strlen(text);
-    if (n < min || n > max)
-        return false;
-    for (size_t i = 0; i < n; i++)
-        if ((uint8_t)text[i] < 0x20 || text[i] == 0x7f)
-            return false;
-    return true;
+    return n >= min && n <= max && !slice_has_control(slice_make(text, n));
 }
 
 /* Earlier formats ignore the field, as earlier builds do. */

@@ -1,5 +1,7 @@
 #include "store/apply/handover_state.h"
 
+#include "store/binary.h"
+
 /* The moves of a leg, each with its index and counts (store/queue.h draws them). */
 
 static void due_put(struct store *s, struct destination *d, const struct store_queue_leg *l)
@@ -241,8 +243,7 @@ void queue_grant_add(struct store *s, Merlion__Result *r, const struct queue_leg
             memcpy(more, r->grants, n * sizeof *more);
         r->grants = more;
     }
-    Merlion__QueueGrant *g = arena_alloc(&s->command_arena, sizeof *g);
-    merlion__queue_grant__init(g);
+    Merlion__QueueGrant *g = PROTO_NEW(&s->command_arena, QueueGrant, queue_grant);
     g->item = l->l.item;
     g->leg = l->l.leg;
     g->attempt = l->l.attempts;

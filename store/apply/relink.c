@@ -1,6 +1,7 @@
 /* Puts a dormant reference back into its place: the inverse of unlink.c. Applier thread.
  *
  * The value has not been replaced since, but it may have been edited, and other references may have left or returned. */
+#include "base/arena_take.h"
 #include "store/apply/attribute_state.h"
 #include "store/apply/removal_state.h"
 
@@ -17,16 +18,14 @@ static struct slice list_extend(struct store *s, const struct dormant_reference 
             (r->place->syntax != SYNTAX_LINES || slice_eq(slice_from(slice_trim(entry), address.n), r->detail)))
             return SLICE_LITERAL("");
     }
-    struct buf out = {0};
+    AUTO_BUF out = {};
     if (list.n > 0 && !slice_eq(list, SLICE_LITERAL(NOBODY))) {
         buf_append_slice(&out, list);
         buf_append_byte(&out, place_separator(r->place->syntax));
     }
     buf_append_slice(&out, r->address);
     buf_append_slice(&out, r->detail);
-    struct slice extended = n < max ? arena_copy(&s->command_arena, buf_slice(&out)) : SLICE_LITERAL("");
-    buf_close(&out);
-    return extended;
+    return n < max ? arena_copy(&s->command_arena, buf_slice(&out)) : SLICE_LITERAL("");
 }
 
 static size_t target_relink(struct store *s, const struct dormant_reference *r)
@@ -100,9 +99,7 @@ static struct slice relay_extend(struct store *s, const struct dormant_reference
         buf_append_byte(&out, r->place->syntax == SYNTAX_RELAY_NETWORKS ? ',' : ' ');
     buf_append_slice(&out, r->address);
     buf_append_slice(&out, slice_from(text, start + senders.n));
-    struct slice extended = arena_copy(&s->command_arena, buf_slice(&out));
-    buf_close(&out);
-    return extended;
+    return arena_take(&s->command_arena, &out);
 }
 
 static size_t setting_relink(struct store *s, const struct dormant_reference *r)

@@ -27,12 +27,11 @@ static bool sweep_load(struct store *s, struct sweep *sweep_r)
 
 static void sweep_save(struct store *s, const struct sweep *sweep)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_put_u64(&text, sweep->pass);
     buf_put_u8(&text, (uint8_t)sweep->phase);
     buf_append_slice(&text, sweep->cursor);
     batch_setting_put(s, SWEEP_SETTING, buf_slice(&text));
-    buf_close(&text);
 }
 
 static struct slice removed_key(struct store *s, struct key *k, struct slice address)
@@ -47,12 +46,11 @@ static struct slice removed_key(struct store *s, struct key *k, struct slice add
 static void removed_record(struct store *s, struct slice address, uint64_t pass, uint64_t account)
 {
     struct key k;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_put_u64(&text, pass);
     if (account)
         buf_put_u64(&text, account);
     batch_setting_put(s, removed_key(s, &k, address), buf_slice(&text));
-    buf_close(&text);
 }
 
 uint64_t removal_account(struct store *s, struct slice address)

@@ -2,7 +2,6 @@
 #include "store/apply/attribute_state.h"
 #include "store/apply/dav_state.h"
 #include "store/apply/domain_limits.h"
-#include "store/apply/email_state.h"
 #include "store/apply/mirror_state.h"
 #include "store/apply/ownership_state.h"
 #include "store/apply/removal_state.h"
@@ -64,7 +63,7 @@ static bool access_end(struct store *s, const struct account *a)
 void removed_user_keep(struct store *s, struct account *a)
 {
     struct key k;
-    struct buf text = {};
+    AUTO_BUF text = {};
     char placeholder[TIME_DIGITS + sizeof REMOVED_USER_DOMAIN];
     buf_put_u8(&text, a->r.state);
     buf_put_u8(&text, access_end(s, a));
@@ -79,7 +78,6 @@ void removed_user_keep(struct store *s, struct account *a)
     a->dirty = true;
     s->st.accounts--;
     batch_setting_put(s, setting_name(&k, a), buf_slice(&text));
-    buf_close(&text);
 }
 
 /* ---- erasure ---- */

@@ -45,7 +45,7 @@ static bool user_retarget(struct store *s, const struct retarget *t, struct slic
     bool exact = slice_ieq(local, local_part(t->from));
     if (!exact && !address_extends(batch_reader(s), address, t->from))
         return false;
-    struct slice domain = ascii_lower(&s->command_arena, address_domain(address));
+    struct slice domain = arena_lower(&s->command_arena, address_domain(address));
     if (!slice_eq(domain_primary(batch_reader(s), domain), address_domain(t->from)))
         return false;
     *result_r = t->to;
@@ -64,14 +64,6 @@ bool retarget_address(struct store *s, const struct retarget *t, struct slice ad
 
 /* ---- lists of targets ---- */
 
-static bool list_has(struct slice list, struct slice address)
-{
-    while (list.n)
-        if (slice_ieq(split_next(&list, 0), address))
-            return true;
-    return false;
-}
-
 static bool list_has_domain(struct slice list, struct slice domain)
 {
     while (list.n)
@@ -82,7 +74,7 @@ static bool list_has_domain(struct slice list, struct slice domain)
 
 bool retarget_list(struct store *s, const struct retarget *t, struct slice list, struct slice *result_r)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     bool changed = false;
     bool may_repeat = !is_domain(t) || list_has_domain(list, t->to); /* spares most lists the quadratic search */
     for (struct slice rest = list; rest.n > 0;) {
@@ -90,14 +82,13 @@ bool retarget_list(struct store *s, const struct retarget *t, struct slice list,
         struct slice renamed;
         bool affected = retarget_address(s, t, target, &renamed);
         changed |= affected;
-        if (affected && may_repeat && list_has(list, renamed))
+        if (affected && may_repeat && split_ihas(list, 0, renamed))
             continue;
         buf_append_slice(&out, affected ? renamed : target);
         buf_append_byte(&out, 0);
     }
     if (changed)
         *result_r = arena_copy(&s->command_arena, buf_slice(&out));
-    buf_close(&out);
     return changed;
 }
 
@@ -179,7 +170,7 @@ static void word_append(struct buf *out, struct slice word)
 
 static void words_retarget(struct store *s, const struct retarget *t, struct slice name)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     bool changed = false;
     struct slice rest = batch_string(s, TABLE_SETTING, name);
     for (struct slice word = slice_word(&rest); word.n > 0; word = slice_word(&rest)) {
@@ -190,13 +181,12 @@ static void words_retarget(struct store *s, const struct retarget *t, struct sli
     }
     if (changed)
         batch_setting_put(s, name, slice_trim(buf_slice(&out)));
-    buf_close(&out);
 }
 
 /* A user who is journaled stays so, also after leaving a journaled domain. */
 static void journal_retarget(struct store *s, const struct retarget *t, struct slice name)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     bool changed = false;
     bool by_old_domain = false;
     bool covered = false;
@@ -216,7 +206,6 @@ static void journal_retarget(struct store *s, const struct retarget *t, struct s
     }
     if (changed)
         batch_setting_put(s, name, slice_trim(buf_slice(&out)));
-    buf_close(&out);
 }
 
 static bool source_names(struct slice line, struct slice name)
@@ -230,7 +219,7 @@ static bool source_names(struct slice line, struct slice name)
 static void sources_retarget(struct store *s, const struct retarget *t, struct slice name)
 {
     struct slice sources = batch_string(s, TABLE_SETTING, name);
-    struct buf added = {0};
+    AUTO_BUF added = {};
     bool configured = false;
     for (struct slice rest = sources; rest.n > 0;) {
         struct slice renamed;
@@ -244,7 +233,6 @@ static void sources_retarget(struct store *s, const struct retarget *t, struct s
     }
     if (!configured && buf_len(&added) > 0 && sources.n + buf_len(&added) <= SETTING_VALUE_MAX)
         batch_setting_put(s, name, concat(s, sources, buf_slice(&added)));
-    buf_close(&added);
 }
 
 /* A setting whose first word is a domain. */
@@ -280,7 +268,7 @@ void retarget_settings(struct store *s, const struct retarget *t)
 static void relay_senders_add(struct store *s, const struct retarget *t, struct slice name, uint8_t separator)
 {
     const struct slice option = SLICE_LITERAL(RELAY_SENDERS_OPTION), before = batch_string(s, TABLE_SETTING, name);
-    struct buf out = {0};
+    AUTO_BUF out = {};
     for (struct slice rest = before, word; rest.n > 0; rest = slice_from(rest, word.n)) {
         struct slice renamed = t->to;
         size_t n = slice_istarts(rest, option) ? option.n : relay_word_length(rest, true);
@@ -293,7 +281,6 @@ static void relay_senders_add(struct store *s, const struct retarget *t, struct 
     }
     if (buf_len(&out) > before.n && buf_len(&out) <= SETTING_VALUE_MAX)
         batch_setting_put(s, name, buf_slice(&out));
-    buf_close(&out);
 }
 
 void retarget_relay_senders(struct store *s, const struct retarget *t)

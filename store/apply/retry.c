@@ -1,3 +1,4 @@
+#include "base/order.h"
 #include "store/apply/queue_state.h"
 #include "store/binary.h"
 
@@ -27,18 +28,12 @@ static uint64_t foreign_target(const Merlion__QueueRecipient *r)
     return checksum64(slice_str(r->address)) | (uint64_t)1 << 63;
 }
 
-static int by_number(const void *a, const void *b)
-{
-    uint64_t x = get_le64(a), y = get_le64(b);
-    return x < y ? -1 : x > y;
-}
-
 /* They ascend: mail to a list is looked up in all that the list had so far, step after step. */
 static bool has_target(const struct recent_record *r, uint64_t target)
 {
     uint8_t key[8];
     put_le64(key, target);
-    return r->targets.n && bsearch(key, r->targets.p, r->targets.n / sizeof key, sizeof key, by_number);
+    return r->targets.n && bsearch(key, r->targets.p, r->targets.n / sizeof key, sizeof key, order_le64);
 }
 
 static bool recent_get(struct store *s, const Merlion__Deliver *d, struct recent_record *r)
@@ -97,13 +92,13 @@ static void targets_new(const Merlion__Deliver *d, const struct recent_record *r
         for (size_t i = 0; i < d->enqueue->legs[l]->n_recipients; i++)
             buf_put_u64(b, foreign_target(d->enqueue->legs[l]->recipients[i]));
     if (buf_len(b))
-        qsort(b->base + b->start, buf_len(b) / 8, 8, by_number);
+        qsort(b->base + b->start, buf_len(b) / 8, 8, order_le64);
 }
 
 static void targets_merge(struct slice a, struct slice b, struct buf *out)
 {
     while (a.n && b.n) {
-        struct slice *least = by_number(a.p, b.p) <= 0 ? &a : &b;
+        struct slice *least = order_le64(a.p, b.p) <= 0 ? &a : &b;
         buf_append(out, least->p, 8);
         *least = slice_from(*least, 8);
     }

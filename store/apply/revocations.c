@@ -27,13 +27,12 @@ static struct revocations list_load(struct store *s, struct slice name)
 static void list_save(struct store *s, struct slice name, struct revocations list)
 {
     char key[REVOCATIONS_KEY_SIZE];
-    struct buf record = {};
+    AUTO_BUF record = {};
     if (list.digests.n > REVOCATIONS_MAX * sizeof(uint64_t))
         list.digests = slice_from(list.digests, list.digests.n - REVOCATIONS_MAX * sizeof(uint64_t));
     if (list.digests.n > 0 || list.password)
         revocations_write(&list, &record);
     batch_setting_put(s, revocations_key(name, key), buf_slice(&record));
-    buf_close(&record);
 }
 
 /* Appends the digests of `ended`, and then takes out those of `given`. Both are lists without a record. */
@@ -43,7 +42,7 @@ static void list_edit(struct store *s, struct slice name, struct slice ended, st
     const struct revocations adding = {.digests = ended};
     const struct revocations taking = {.digests = given};
     const struct slice parts[] = {list.digests, ended};
-    struct buf after = {};
+    AUTO_BUF after = {};
     for (size_t i = 0; i < 2; i++)
         for (struct reader in = {.in = parts[i]}; in.in.n >= sizeof(uint64_t);) {
             const uint64_t digest = read_u64(&in);
@@ -55,7 +54,6 @@ static void list_edit(struct store *s, struct slice name, struct slice ended, st
         list.digests = buf_slice(&after);
         list_save(s, name, list);
     }
-    buf_close(&after);
 }
 
 /* As account_ref_make. */
@@ -149,24 +147,22 @@ static void grants_leave(struct store *s, const struct account *a)
 {
     char key[ROLE_KEY_SIZE];
     struct slice value;
-    struct buf grants = {};
+    AUTO_BUF grants = {};
     shares_grants(s, a->id, &grants);
     scripts_grants(s, a->id, &grants);
     if (batch_attribute_get(s, owner_cluster(), role_key(a->id, key), &value))
         attribute_grants(SLICE_LITERAL("role"), value, &grants);
     if (batch_attribute_get(s, owner_account(a->id), SLICE_LITERAL("app-passwords"), &value))
         attribute_grants(SLICE_LITERAL("app-passwords"), value, &grants);
-    struct buf left = {};
+    AUTO_BUF left = {};
     for (struct reader in = {.in = buf_slice(&grants)}; in.in.n > 0;)
         buf_put_u64(&left, grant_digest_left(read_u64(&in)));
     list_edit(s, a->r.address, buf_slice(&left), SLICE_LITERAL(""));
-    buf_close(&left);
-    buf_close(&grants);
 }
 
 void revocation_of_user(struct store *s, const struct account *a)
 {
-    struct buf kept = {};
+    AUTO_BUF kept = {};
     struct slice value;
     if (s->st.format < STORE_FORMAT_SAFE_DEFAULTS || account_hidden(s, a->id))
         return;
@@ -191,5 +187,4 @@ void revocation_of_user(struct store *s, const struct account *a)
     list_edit(s, a->r.address, list.digests, SLICE_LITERAL(""));
     list.digests = list_load(s, a->r.address).digests;
     list_save(s, a->r.address, list);
-    buf_close(&kept);
 }

@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 
 enum { LINE_BYTES = 64 };
 
@@ -20,9 +19,8 @@ static int field_take(struct slice *line, uint64_t max, uint64_t *n_r)
 static int lines_parse(struct store *s, struct slice text)
 {
     while (text.n > 0) {
-        struct slice line = slice_first(text, slice_find(text, '\n'));
+        struct slice line = split_next(&text, '\n');
         uint64_t index, term, place;
-        text = slice_from(text, line.n + 1);
         if (s->skip_n == STORE_SKIPS_MAX || field_take(&line, UINT64_MAX, &index) ||
             field_take(&line, UINT64_MAX, &term) || field_take(&line, ENTRY_COMMANDS_MAX, &place) || line.n > 0)
             return ERR_INVALID;

@@ -124,8 +124,7 @@ int store_open(const char *dir, const struct store_options *o, struct store **s_
 
 void store_close(struct store **sp)
 {
-    struct store *s = *sp;
-    *sp = NULL;
+    struct store *s = PTR_TAKE(*sp);
     if (!s)
         return;
     if (s->txn)
@@ -203,7 +202,7 @@ static uint64_t pages_free(MDB_txn *txn)
 void store_stats(struct store *s, struct store_stats *st_r)
 {
     *st_r = (struct store_stats){0};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s, &v))
         return;
     struct slice value;
@@ -230,7 +229,6 @@ void store_stats(struct store *s, struct store_stats *st_r)
     st_r->map = info.me_mapsize;
     st_r->allocated = used * stat.ms_psize;
     st_r->used = (used > free_pages ? used - free_pages : 0) * stat.ms_psize;
-    store_view_close(&v);
 }
 
 int store_import_reopen(struct store *s, struct err_detail *e)

@@ -172,14 +172,13 @@ static struct thread_subject text_hash(struct text t)
 
 struct thread_subject thread_subject_of(struct slice field)
 {
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
     struct slice label = field_decode(slice_first(field, FIELD_MAX), &decoded);
     const struct charset *charset = charsets;
     while (!slice_istarts(label, slice_str(charset->prefix)))
         charset++;
     struct thread_subject s = text_hash((struct text){.rest = buf_slice(&decoded), .charset = charset});
     s.charset = checksum64(charset->encoding == SINGLE_BYTE ? label : slice_str(charset->prefix));
-    buf_close(&decoded);
     return s;
 }
 

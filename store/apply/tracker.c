@@ -47,8 +47,7 @@ void tracker_free(struct tracker **t)
     trim(*t, 0);
     buf_close(&(*t)->pending);
     pthread_mutex_destroy(&(*t)->lock);
-    mem_free(*t);
-    *t = NULL;
+    mem_free(PTR_TAKE(*t));
 }
 
 void tracker_start(struct tracker *t, size_t bytes_max)

@@ -78,7 +78,7 @@ static bool list_has(struct site *site, struct slice list, struct slice address)
 static bool list_filter(struct store *s, struct site *site, struct slice list, struct slice *left_r)
 {
     const enum place_syntax syntax = site->place->syntax;
-    struct buf left = {0};
+    AUTO_BUF left = {};
     bool changed = false;
     list = arena_copy(&s->command_arena, list);
     while (list.n > 0) {
@@ -102,7 +102,6 @@ static bool list_filter(struct store *s, struct site *site, struct slice list, s
         *left_r = slice_make(arena_str(&s->command_arena, buf_slice(&left)), buf_len(&left));
         site->work += WRITE_WORK;
     }
-    buf_close(&left);
     return changed;
 }
 
@@ -258,7 +257,7 @@ static bool relay_networks_filter(struct store *s, struct site *site, struct sli
 static void setting_unlink(struct store *s, const struct address_place *p)
 {
     struct slice text = batch_string(s, TABLE_SETTING, slice_str(p->name));
-    struct buf relay = {0};
+    AUTO_BUF relay = {};
     struct site site = {.place = p, .owner = owner_cluster()};
     bool changed = p->syntax == SYNTAX_RELAY_SENDERS    ? relay_senders_filter(s, &site, text, ' ', &relay)
                    : p->syntax == SYNTAX_RELAY_NETWORKS ? relay_networks_filter(s, &site, text, &relay)
@@ -267,7 +266,6 @@ static void setting_unlink(struct store *s, const struct address_place *p)
         batch_setting_put(s, slice_str(p->name), buf_len(&relay) > 0 ? buf_slice(&relay) : or_emptied(p, text));
         s->cluster_changed = true;
     }
-    buf_close(&relay);
 }
 
 void unlink_settings(struct store *s)

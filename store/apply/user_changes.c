@@ -7,7 +7,7 @@
 void user_change_log(struct store *s, const struct account *a)
 {
     struct slice log;
-    struct buf longer = {0};
+    AUTO_BUF longer = {};
     s->env->users_changed_index = s->index;
     if (s->st.format < STORE_FORMAT_USER_CHANGES)
         return;
@@ -19,7 +19,6 @@ void user_change_log(struct store *s, const struct account *a)
     buf_put_u64(&longer, checksum64(log) + a->id + ((uint64_t)s->st.time_ms << 20));
     buf_put_u64(&longer, a->id);
     batch_attribute_set(s, domain, SLICE_LITERAL(USER_CHANGES_ATTRIBUTE), buf_slice(&longer));
-    buf_close(&longer);
 }
 
 void user_attribute_change_log(struct store *s, uint64_t account, struct slice name)

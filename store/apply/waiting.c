@@ -59,7 +59,7 @@ void copy_wait(struct store *s, const Merlion__Deliver *d, size_t at, const Merl
                const struct queue_place *place)
 {
     char name[WAITING_DESTINATION_SIZE];
-    struct buf packed = {0};
+    AUTO_BUF packed = {};
     struct store_queue_item i = queue_item_of(s, d->sender, body, d->waiting->envelope);
     bool excess = is_excess(s, batch_account(s, d->accounts[at]));
     i.flags |= QUEUE_LOCAL;
@@ -79,7 +79,6 @@ void copy_wait(struct store *s, const Merlion__Deliver *d, size_t at, const Merl
     queue_item_add(s, &i);
     queue_leg_add(s, &l);
     batch_destination(s, l.l.destination)->r.local_bytes += i.size;
-    buf_close(&packed);
 }
 
 void result_waits(struct store *s, Merlion__Result *r, size_t n, size_t at)

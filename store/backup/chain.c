@@ -115,8 +115,7 @@ void chain_merge_free(struct chain_merge **m)
     for (size_t i = 0; i < (*m)->n; i++)
         bytes_unref(&(*m)->heap[i].chunk);
     buf_close(&(*m)->key);
-    mem_free(*m);
-    *m = NULL;
+    mem_free(PTR_TAKE(*m));
 }
 
 static bool is_before(const struct cursor *a, const struct cursor *b)

@@ -30,8 +30,7 @@ int chunks_load(struct chunks *c, struct err_detail *e)
 {
     if (c->entries || (!c->index_damaged && index_read(c)))
         return 0;
-    mem_free(c->entries);
-    c->entries = NULL;
+    mem_free(PTR_TAKE(c->entries));
     c->index_damaged = true;
     return repository_status(c->index.dir->repository,
                              err_set(e, ERR_CORRUPT, "the index of the restore point's metadata is missing or corrupt"),

@@ -9,11 +9,10 @@ _Static_assert((int)CIPHER_TAG == (int)GCM_TAG_SIZE, "a block ends with a whole 
 void cipher_init(struct cipher *c, const uint8_t storage_key[BACKUP_KEY_SIZE], struct slice context)
 {
     static const char label[] = "merlion backup 1";
-    struct buf input = {0};
+    AUTO_BUF input = {};
     buf_append(&input, label, sizeof label);
     buf_append_slice(&input, context);
     ENSURE(HMAC(EVP_sha256(), storage_key, BACKUP_KEY_SIZE, buf_slice(&input).p, buf_len(&input), c->key, NULL));
-    buf_close(&input);
 }
 
 uint64_t cipher_stored_size(uint64_t plain_size)

@@ -1,5 +1,7 @@
 #include "store/backup/internal.h"
 
+#include "base/order.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -204,17 +206,12 @@ static void name_note(void *arg, const char *name)
     memcpy(names->all + names->n++ * BACKUP_NAME, name, n);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
-
 char *backup_names(const struct backup_folder *f, size_t *n_r, struct err_detail *e)
 {
     struct names names = {mem_zalloc(BACKUP_NAME), 0};
     int rc = folder_each(&f->points, name_note, &names, e);
     *n_r = rc ? 0 : names.n;
-    qsort(names.all, *n_r, BACKUP_NAME, by_name);
+    qsort(names.all, *n_r, BACKUP_NAME, order_chars);
     return names.all;
 }
 
@@ -232,14 +229,13 @@ static int point_missing(const struct backup_folder *f, const char *name, int rc
 {
     enum { SHOWN_MAX = 5 };
     size_t n;
-    struct buf list = {0};
+    AUTO_BUF list = {};
     char *names = backup_names(f, &n, NULL);
     for (size_t i = 0; i < n && i < SHOWN_MAX; i++)
         buf_printf(&list, "%s%s", i ? ", " : ". The newest: ", names + (n - 1 - i) * BACKUP_NAME);
     buf_append_byte(&list, 0);
     err_set(e, rc, "no such restore point %s: see mailctl %sbackup list%s", name, f->local.local ? "" : "storage ",
             (const char *)buf_slice(&list).p);
-    buf_close(&list);
     mem_free(names);
     return rc;
 }
@@ -387,8 +383,7 @@ int backup_open(const struct backup_place *place, const char *name, struct backu
 
 void backup_close(struct backup **bp)
 {
-    struct backup *b = *bp;
-    *bp = NULL;
+    struct backup *b = PTR_TAKE(*bp);
     if (!b)
         return;
     pieces_close(&b->state, NULL);

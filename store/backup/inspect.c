@@ -315,7 +315,7 @@ void run_last_choose(struct run *r)
 
 int run_inventory_write(struct run *r)
 {
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
     struct packs packs;
     int rc = packs_look(&packs, &r->folder.bodies, r->e);
     for (size_t i = 0; i < packs.n; i++)
@@ -327,6 +327,5 @@ int run_inventory_write(struct run *r)
     inventory_write(&r->inventory, &stored);
     if (rc == 0)
         rc = file_keep(&r->dir, "inventory", buf_slice(&stored), r->e);
-    buf_close(&stored);
     return rc;
 }

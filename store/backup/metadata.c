@@ -69,7 +69,7 @@ static bool ends_chunk(const struct entry *entry)
 
 static int list_copy(struct run *r, struct list_reader *list)
 {
-    struct buf part = {0};
+    AUTO_BUF part = {};
     int rc = 0;
     for (; list->at < list->n && rc == 0; list->at++) {
         struct entry entry;
@@ -84,7 +84,6 @@ static int list_copy(struct run *r, struct list_reader *list)
             buf_truncate(&part, 0);
         }
     }
-    buf_close(&part);
     return rc;
 }
 

@@ -1,7 +1,5 @@
 #include "store/backup/internal.h"
 
-#include <stdio.h>
-
 enum { STATE_STEP = 1 << 20, KEYS_MAX = 64 * 1024 };
 
 static int step(const struct backup_watch *w, const struct backup_progress *p, struct err_detail *e)

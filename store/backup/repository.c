@@ -112,7 +112,7 @@ static int copy_decrypt(struct repository *r, struct slice stored, struct catalo
                         struct err_detail *e)
 {
     struct cipher cipher;
-    struct buf plain = {0};
+    AUTO_BUF plain = {};
     int rc = repository_cipher(r, &h->key, slice_first(stored, CATALOG_HEADER_SIZE), &cipher, e);
     if (rc)
         return rc;
@@ -120,7 +120,6 @@ static int copy_decrypt(struct repository *r, struct slice stored, struct catalo
         cipher_decrypt(&cipher, 0, slice_from(stored, CATALOG_HEADER_SIZE), &plain) && buf_len(&plain) == h->size;
     rc = whole ? catalog_read(buf_slice(&plain), h->compact, c_r) : ERR_CORRUPT;
     mem_wipe(&cipher, sizeof cipher);
-    buf_close(&plain);
     return rc;
 }
 
@@ -160,13 +159,12 @@ static int copy_load(struct repository *r, unsigned copy, const char *version, b
 static int copy_salvage(struct repository *r, unsigned copy, bool *exists, struct err_detail *e)
 {
     char name[OBJECT_NAME_SIZE];
-    struct buf ids = {0};
+    AUTO_BUF ids = {};
     repository_copy_name(copy, name);
     int rc = repository_versions_list(r, name, &ids, e);
     r->bad_copy[copy] = true;
     for (struct slice s = buf_slice(&ids); rc == 0 && s.n && r->bad_copy[copy]; s = slice_from(s, slice_find(s, 0) + 1))
         rc = copy_load(r, copy, (const char *)s.p, exists, e);
-    buf_close(&ids);
     return rc;
 }
 
@@ -216,8 +214,7 @@ int repository_open(struct bucket *bucket, const struct backup_place *place, boo
 
 void repository_close(struct repository **rp)
 {
-    struct repository *r = *rp;
-    *rp = NULL;
+    struct repository *r = PTR_TAKE(*rp);
     if (!r)
         return;
     lru_close(&r->windows);
@@ -277,7 +274,7 @@ static uint64_t generation_next(const struct repository *r)
 static int catalog_encrypt(struct repository *r, uint32_t reserved, struct catalog_header *h, struct buf *out,
                            struct err_detail *e)
 {
-    struct buf plain = {0};
+    AUTO_BUF plain = {};
     struct cipher cipher;
     size_t garbage_n = r->catalog.garbage_n;
     if (reserved > r->next)
@@ -291,7 +288,6 @@ static int catalog_encrypt(struct repository *r, uint32_t reserved, struct catal
     if (rc == 0 && (rc = repository_cipher(r, &h->key, buf_slice(out), &cipher, e)) == 0)
         cipher_encrypt(&cipher, buf_slice(&plain), out);
     mem_wipe(&cipher, sizeof cipher);
-    buf_close(&plain);
     return rc;
 }
 

@@ -1,17 +1,14 @@
 /* Passes over all objects of a repository: whether they are there, and their locks. */
 #include "store/backup/repository_internal.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 struct listed {
     char name[OBJECT_NAME_SIZE]; /* first, so that strcmp orders these */
     uint64_t size;
 };
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
 
 static void listed_add(void *listing, const struct bucket_object *o)
 {
@@ -26,7 +23,7 @@ static void listed_add(void *listing, const struct bucket_object *o)
 static bool is_listed(const struct buf *listing, const char *name, uint64_t size)
 {
     const size_t n = buf_len(listing) / sizeof(struct listed);
-    const struct listed *l = n ? bsearch(name, listing->base, n, sizeof *l, by_name) : NULL;
+    const struct listed *l = n ? bsearch(name, listing->base, n, sizeof *l, order_chars) : NULL;
     return l && l->size == size;
 }
 
@@ -46,7 +43,7 @@ int repository_survey(struct repository *r, const struct repository_survey *s, c
     if (r->bucket->list && r->catalog.extent_n)
         r->bucket->list(r->bucket, "backup-data/", listed_add, &listing, NULL);
     if (buf_len(&listing))
-        qsort(listing.base, buf_len(&listing) / sizeof(struct listed), sizeof(struct listed), by_name);
+        qsort(listing.base, buf_len(&listing) / sizeof(struct listed), sizeof(struct listed), order_chars);
     for (size_t i = 0; i < r->catalog.extent_n && rc == 0; i++) {
         const struct extent *x = &r->catalog.extents[i];
         uint8_t last;

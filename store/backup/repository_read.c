@@ -1,8 +1,6 @@
 /* Reading a repository's files, through a cache of ranges that grow while a file is read sequentially. */
 #include "store/backup/repository_internal.h"
 
-#include <stdio.h>
-
 enum { AHEAD_FACTOR = 8, AHEAD_BLOCKS_MAX = 128, CACHE_BYTES = 32 << 20, CACHE_WINDOWS = 512 };
 
 /* Consecutive blocks of an object, as the bucket gave them. */
@@ -29,7 +27,7 @@ uint64_t repository_size(struct repository *r, const char *path)
 void repository_each(struct repository *r, const char *directory, void (*each)(void *arg, const char *name), void *arg)
 {
     const struct catalog *c = &r->catalog;
-    struct buf names = {0};
+    AUTO_BUF names = {};
     struct slice previous = {0};
     size_t n = strlen(directory);
     repository_flush(r, NULL);
@@ -45,7 +43,6 @@ void repository_each(struct repository *r, const char *directory, void (*each)(v
     }
     for (struct slice s = buf_slice(&names); s.n; s = slice_from(s, slice_find(s, 0) + 1))
         each(arg, (const char *)s.p);
-    buf_close(&names);
 }
 
 /* ---- the cache ---- */

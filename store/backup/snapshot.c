@@ -91,7 +91,7 @@ static void spool_open(struct snapshot *s, uint64_t state_bytes)
 
 int snapshot_spool(struct snapshot *s, uint64_t state_bytes)
 {
-    struct buf part = {0};
+    AUTO_BUF part = {};
     int rc = 0;
     if (s->run->s->scratch)
         spool_open(s, state_bytes);
@@ -103,7 +103,6 @@ int snapshot_spool(struct snapshot *s, uint64_t state_bytes)
         spool_write(s->spool, buf_slice(&part));
         rc = run_rest(s->run, "copying accounts and mailboxes");
     }
-    buf_close(&part);
     return rc;
 }
 

@@ -55,7 +55,7 @@ static int bodies_audit(struct audit *a, const char *dir, struct slice hashes, s
 int blob_audit(const char *dir, bool live, struct blob_audit *result_r, struct err_detail *e)
 {
     struct audit a = {.tries_left = live ? TRANSIT_TRIES : 0, .result = result_r};
-    struct buf hashes = {0};
+    AUTO_BUF hashes = {};
     char path[4200];
     *result_r = (struct blob_audit){0};
     snprintf(path, sizeof path, "%s/local", dir);
@@ -71,6 +71,5 @@ int blob_audit(const char *dir, bool live, struct blob_audit *result_r, struct e
         if (lock >= 0)
             close(lock);
     }
-    buf_close(&hashes);
     return err;
 }

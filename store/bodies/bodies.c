@@ -60,8 +60,7 @@ static void destroy(struct blob_log **b)
     blob_reconcile_free(*b);
     mem_free((*b)->use);
     mem_free((*b)->census);
-    mem_free(*b);
-    *b = NULL;
+    mem_free(PTR_TAKE(*b));
 }
 
 static int active_hold(struct blob_log *b, struct err_detail *e)

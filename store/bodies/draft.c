@@ -64,8 +64,7 @@ static void destroy(struct task *t)
 
 void blob_draft_unref(struct blob_draft **dp)
 {
-    struct blob_draft *d = *dp;
-    *dp = NULL;
+    struct blob_draft *d = PTR_TAKE(*dp);
     if (!d || atomic_fetch_sub(&d->refs, 1) > 1)
         return;
     d->gone.run = destroy;

@@ -3,7 +3,6 @@
 #include "store/bodies/row.h"
 #include "store/tables/env.h"
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/log_output.h"

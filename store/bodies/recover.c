@@ -2,7 +2,6 @@
 
 #include "base/log.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 /* What is found damaged counts only when a whole record follows; until then it may be the torn tail. */

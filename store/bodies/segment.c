@@ -192,8 +192,7 @@ void segments_total(struct segment_set *set, uint64_t *n_r, uint64_t *bytes_r)
 
 static void close_some(struct segment_set *set)
 {
-    LIST_EACH(it, next, &set->opened) {
-        struct segment *s = container_of(it, struct segment, opened);
+    LIST_EACH_OF(struct segment, s, &set->opened, opened) {
         if (set->opened_n <= OPEN_MAX_FILES)
             return;
         if (!s->refs)

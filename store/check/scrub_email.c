@@ -1,7 +1,6 @@
 /* The JMAP index in a scrub. Each relation between rows is a sum of checksums, added on one side and subtracted on the other, so
  * memory does not grow with the account. An index that is not behind must also agree with the mailboxes. */
 #include "store/check/scrub.h"
-#include "store/hidden.h"
 #include "store/removed_users.h"
 #include "store/tables/email_schema.h"
 

@@ -33,8 +33,7 @@ enum {
 
 static int64_t field_take(struct slice *text)
 {
-    uint64_t n;
-    return slice_u64(slice_word(text), INT64_MAX, &n) == 0 ? (int64_t)n : 0;
+    return (int64_t)slice_u64_or(slice_word(text), INT64_MAX, 0);
 }
 
 /* Without fields, it removes the setting. */
@@ -44,7 +43,7 @@ static int setting_commit(struct cold_engine *g, char *name, const int64_t *fiel
     Merlion__Settings settings = MERLION__SETTINGS__INIT;
     Merlion__Setting setting = MERLION__SETTING__INIT;
     Merlion__Setting *list = &setting;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     for (size_t i = 0; i < n; i++)
         buf_printf(&text, i ? " %lld" : "%lld", (long long)fields[i]);
     setting.name = name;
@@ -53,9 +52,7 @@ static int setting_commit(struct cold_engine *g, char *name, const int64_t *fiel
     settings.n_set = 1;
     c.op_case = MERLION__COMMAND__OP_SETTINGS;
     c.settings = &settings;
-    const int rc = engine_propose(g, &c);
-    buf_close(&text);
-    return rc;
+    return engine_propose(g, &c);
 }
 
 static int watch_commit(struct cold_engine *g, const struct watch_record *w)
@@ -230,7 +227,7 @@ static int sharing_end(struct cold_engine *g)
 {
     Merlion__Command c = MERLION__COMMAND__INIT;
     Merlion__TieringSet set = MERLION__TIERING_SET__INIT;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_tiering t;
     struct store_view *v;
     int rc = engine_view(g, &v);
@@ -249,7 +246,6 @@ static int sharing_end(struct cold_engine *g)
     rc = t.version == g->version ? engine_propose(g, &c) : 0;
     if (rc == 0 && g->state.shared_below == 0)
         log_event(LOG_INFO, "claim on the packs completed");
-    arena_close(&arena);
     return rc;
 }
 

@@ -3,6 +3,7 @@
 #include "store/cold/internal.h"
 
 #include "base/log.h"
+#include "base/numbers.h"
 
 /* A pack as the bucket returned it. */
 struct source {
@@ -121,10 +122,7 @@ static int source_copy(struct cold_engine *g, const struct source *s)
 
 static bool is_damaged(const struct cold_engine *g, uint64_t id)
 {
-    for (unsigned i = 0; i < g->damaged_n; i++)
-        if (g->damaged[i] == id)
-            return true;
-    return false;
+    return u64_is_among(id, g->damaged, g->damaged_n);
 }
 
 struct survey {

@@ -15,8 +15,7 @@ void cold_engine_free(struct cold_engine **g)
         cold_reader_free(&(*g)->reader);
         buf_close(&(*g)->spare);
     }
-    mem_free(*g);
-    *g = NULL;
+    mem_free(PTR_TAKE(*g));
 }
 
 void cold_engine_stats(const struct cold_engine *g, struct cold_engine_stats *st_r)

@@ -2,8 +2,6 @@
  * itself, so that it never waits behind other prefetches. */
 #include "store/cold/ranges.h"
 
-#include "base/task.h"
-
 enum {
     CACHED_MAX = 8192,
     GAP_MAX = 64 * 1024, /* unwanted bytes that are cheaper to read than another request */
@@ -67,11 +65,9 @@ static int request(struct ranges *r, const struct pack_range *range, struct byte
 
 static struct cold_prefetch *pending_find(struct ranges *r, const struct pack_range *range)
 {
-    LIST_EACH(it, next, &r->pending) {
-        struct cold_prefetch *p = container_of(it, struct cold_prefetch, link);
+    LIST_EACH_OF(struct cold_prefetch, p, &r->pending, link)
         if (p->range.pack.id == range->pack.id && p->range.at <= range->at && range->end <= p->range.end)
             return p;
-    }
     return NULL;
 }
 
@@ -128,8 +124,7 @@ static struct allowance allowance_of(struct ranges *r, uint64_t account)
     const int64_t cache_bytes = (int64_t)r->cache.config.weight_max;
     struct allowance own = {cache_bytes / ACCOUNT_SHARE, ACCOUNT_PENDING_MAX};
     struct allowance all = {cache_bytes / PENDING_SHARE, PENDING_MAX};
-    LIST_EACH(it, next, &r->pending) {
-        const struct cold_prefetch *p = container_of(it, struct cold_prefetch, link);
+    LIST_EACH_OF(const struct cold_prefetch, p, &r->pending, link) {
         all.bytes -= (int64_t)length_of(&p->range);
         all.requests--;
         own.bytes -= p->account == account ? (int64_t)length_of(&p->range) : 0;

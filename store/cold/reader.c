@@ -43,8 +43,7 @@ void cold_reader_free(struct cold_reader **r)
 {
     if (*r)
         ranges_close(&(*r)->ranges);
-    mem_free(*r);
-    *r = NULL;
+    mem_free(PTR_TAKE(*r));
 }
 
 uint64_t cold_reader_suspect_take(struct cold_reader *r)
@@ -62,7 +61,7 @@ void cold_reader_stats(struct cold_reader *r, struct cold_reader_stats *st_r)
 static size_t fronts_locate(struct cold_reader *r, const struct body_hash *hashes, size_t n, uint64_t max,
                             struct pack_range *fronts_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content c;
     struct store_pack pack;
     size_t found = 0;
@@ -71,7 +70,6 @@ static size_t fronts_locate(struct cold_reader *r, const struct body_hash *hashe
     for (size_t i = 0; i < n; i++)
         if (store_content_get(v, &hashes[i], &c) == 0 && c.pack && store_pack_get(v, c.pack, &pack) == 0)
             fronts_r[found++] = (struct pack_range){pack, c.offset, c.offset + (c.length < max ? c.length : max)};
-    store_view_close(&v);
     return found;
 }
 

@@ -116,8 +116,7 @@ int old_store_open(const char *dir, struct old_store **o_r, struct old_store_inf
 
 void old_store_close(struct old_store **op)
 {
-    struct old_store *o = *op;
-    *op = NULL;
+    struct old_store *o = PTR_TAKE(*op);
     if (!o)
         return;
     if (o->txn)

@@ -130,8 +130,7 @@ void store_delta_close(struct store_delta **d)
     buf_close(&(*d)->contents);
     buf_close(&(*d)->locations);
     mem_free((*d)->rows);
-    mem_free(*d);
-    *d = NULL;
+    mem_free(PTR_TAKE(*d));
 }
 
 struct delta_size store_delta_size(const struct store_delta *d)

@@ -33,14 +33,13 @@ static void header_put(struct buf *b, const struct store_position *p)
 
 static void trailer_put(struct store_export *x)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     buf_put_u32(&b, 0);
     buf_put_u64(&b, x->records);
     buf_put_u64(&b, x->position.digest.lo);
     buf_put_u64(&b, x->position.digest.hi);
     checksum_put(&b);
     buf_append_slice(&x->out, buf_slice(&b));
-    buf_close(&b);
 }
 
 static void record_put(struct buf *b, unsigned table, struct slice key, struct slice value)
@@ -161,8 +160,7 @@ struct store_view *store_export_view(struct store_export *x)
 
 void store_export_end(struct store_export **xp)
 {
-    struct store_export *x = *xp;
-    *xp = NULL;
+    struct store_export *x = PTR_TAKE(*xp);
     if (!x)
         return;
     record_walk_end(&x->walk);

@@ -302,8 +302,7 @@ int store_import_finish(struct store_import *i, struct store_position *p_r, stru
 
 static void import_free(struct store_import **ip)
 {
-    struct store_import *i = *ip;
-    *ip = NULL;
+    struct store_import *i = PTR_TAKE(*ip);
     if (i->txn)
         mdb_txn_abort(i->txn);
     store_env_unref(&i->env);

@@ -156,7 +156,7 @@ static uint64_t records_count(struct store_view *v)
 
 static int step(struct repack *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int rc = store_view_open(r->store, &v);
     if (rc)
         return err_set(r->error, rc, "cannot read the metadata store: %s", err_text(rc));
@@ -169,7 +169,6 @@ static int step(struct repack *r)
         rc = err_set(r->error, store_env_error(rc), "cannot copy to %s: %s", r->path, mdb_strerror(rc));
     r->index = v->index;
     r->total = records_count(v);
-    store_view_close(&v);
     return rc;
 }
 

@@ -5,7 +5,6 @@
 #include "store/copy/delta.h"
 #include "store/domains.h"
 #include "store/grants.h"
-#include "store/mirror/internal.h"
 #include "store/tables/attribute_schema.h"
 #include "store/tables/sieve_schema.h"
 

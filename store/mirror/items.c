@@ -112,12 +112,10 @@ bool mirror_same_body(const struct item *old, const struct item *item)
 
 struct sum128 mirror_summary_digest(const struct mirror_place *p)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     if (p->section->summary)
         p->section->summary(p, &b);
-    struct sum128 digest = checksum128(buf_slice(&b));
-    buf_close(&b);
-    return digest;
+    return checksum128(buf_slice(&b));
 }
 
 struct slice mirror_row_key(struct key *k, struct slice prefix, struct slice key)

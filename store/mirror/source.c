@@ -84,8 +84,7 @@ void mirror_source_free(struct mirror_source **m)
     arena_close(&(*m)->scratch);
     mem_free((*m)->todo.at);
     mem_free((*m)->domain);
-    mem_free(*m);
-    *m = NULL;
+    mem_free(PTR_TAKE(*m));
 }
 
 void mirror_source_review(struct mirror_source *m)

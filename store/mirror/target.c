@@ -17,8 +17,8 @@ static int range_compare(struct arena *a, struct mirror_place *p, const struct r
 int mirror_compare(struct store_view *v, struct slice domain, struct mirror_secrets open, struct slice offer,
                    struct buf *answer)
 {
-    struct arena a = {0};
-    struct arena scratch = {0};
+    AUTO_ARENA a = {};
+    AUTO_ARENA scratch = {};
     struct request q;
     struct mirror_place p = {.domain = domain};
     mirror_place_view(&p, v);
@@ -29,8 +29,6 @@ int mirror_compare(struct store_view *v, struct slice domain, struct mirror_secr
         buf_put_u64(answer, q.ranges[i].mailbox ? p.mailbox : p.account);
         arena_reset(&scratch);
     }
-    arena_close(&scratch);
-    arena_close(&a);
     return rc < 0 ? rc : 0;
 }
 
@@ -45,7 +43,7 @@ static int body_add(struct mirror_body *bodies, int n, const struct mirror_body 
 
 static int range_bodies(struct mirror_place *p, const struct range *r, struct mirror_body *bodies, int n)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct items own = {0};
     const struct collect c = {.keys = r->keys, .items = r->items.n + MIRROR_PAGE_ITEMS, .bytes = RANGE_BYTES};
     if (p->view && r->items.n && mirror_place_enter(p, r) && mirror_collect(&a, p, &c, &own))
@@ -53,13 +51,12 @@ static int range_bodies(struct mirror_place *p, const struct range *r, struct mi
     for (const struct item *i = r->items.at; n >= 0 && i < r->items.at + r->items.n; i++)
         if (i->has_body && !mirror_same_body(mirror_item_find(&own, i->it.key), i))
             n = body_add(bodies, n, &i->it.body);
-    arena_close(&a);
     return n;
 }
 
 int mirror_page_bodies(struct store_view *v, struct slice domain, struct slice page, struct mirror_body *bodies)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct request q;
     struct mirror_place p = {.domain = domain};
     if (v)
@@ -67,13 +64,12 @@ int mirror_page_bodies(struct store_view *v, struct slice domain, struct slice p
     int n = mirror_request_read(&a, MIRROR_PAGE, page, &q) ? 0 : ERR_PROTOCOL;
     for (size_t i = 0; n >= 0 && i < q.n; i++)
         n = range_bodies(&p, &q.ranges[i], bodies, n);
-    arena_close(&a);
     return n;
 }
 
 int mirror_page_seal(struct slice page, struct mirror_secrets seal, struct buf *out)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct request q;
     int rc = mirror_request_read(&a, MIRROR_PAGE, page, &q) ? 0 : ERR_PROTOCOL;
     mirror_head_write(out, MIRROR_PAGE, q.modseq);
@@ -82,7 +78,6 @@ int mirror_page_seal(struct slice page, struct mirror_secrets seal, struct buf *
             rc = mirror_secret_convert(&a, seal, &r->items.at[i].it);
         mirror_range_write(out, MIRROR_PAGE, r);
     }
-    arena_close(&a);
     return rc;
 }
 

@@ -23,12 +23,10 @@ static void compared_write(struct buf *b, const struct item *i)
 
 struct sum128 mirror_items_digest(const struct items *list)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     for (size_t i = 0; i < list->n; i++)
         compared_write(&b, &list->at[i]);
-    struct sum128 digest = checksum128(buf_slice(&b));
-    buf_close(&b);
-    return digest;
+    return checksum128(buf_slice(&b));
 }
 
 void mirror_range_write(struct buf *b, enum mirror_step step, const struct range *r)

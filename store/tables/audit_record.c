@@ -2,8 +2,6 @@
 #include "store/tables/audit_schema.h"
 #include "store/tables/fields.h"
 
-#include <stdio.h>
-
 static const struct field head_fields[] = {
     U64(struct audit_head, first),     U64(struct audit_head, next),         HASH(struct audit_head, hash),
     U64(struct audit_head, pruned_ms), U64(struct audit_head, earlier_next), U32(struct audit_head, earlier_days),
@@ -80,7 +78,7 @@ struct body_hash audit_record_hash(const struct audit_record *r)
     char previous[AUDIT_HEX_SIZE];
     char detail[AUDIT_HEX_SIZE];
     char operation[AUDIT_OPERATION_SIZE];
-    struct buf text = {0};
+    AUTO_BUF text = {};
     hex_encode(slice_make(r->previous.b, sizeof r->previous.b), previous);
     audit_detail_hash(r, detail);
     audit_operation_text(r, operation);
@@ -93,9 +91,7 @@ struct body_hash audit_record_hash(const struct audit_record *r)
         buf_append_byte(&text, 0);
         buf_append_slice(&text, fields[i]);
     }
-    struct body_hash hash = body_hash_of(buf_slice(&text));
-    buf_close(&text);
-    return hash;
+    return body_hash_of(buf_slice(&text));
 }
 
 /* ---- limits ---- */

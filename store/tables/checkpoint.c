@@ -203,8 +203,7 @@ void checkpoint_close(struct checkpoint **cp)
 {
     if (*cp && (*cp)->fd >= 0)
         close((*cp)->fd);
-    mem_free(*cp);
-    *cp = NULL;
+    mem_free(PTR_TAKE(*cp));
 }
 
 void checkpoint_remove(const char *path)

@@ -15,20 +15,17 @@ static void *array_grown(struct arena *a, void *array, size_t n)
 
 Merlion__Command *dav_command_new(struct arena *a, uint64_t actor)
 {
-    Merlion__Command *c = arena_alloc(a, sizeof *c);
-    merlion__command__init(c);
+    Merlion__Command *c = PROTO_NEW(a, Command, command);
     c->actor = actor;
     c->op_case = MERLION__COMMAND__OP_DAV_WRITE;
-    c->dav_write = arena_alloc(a, sizeof *c->dav_write);
-    merlion__dav_write__init(c->dav_write);
+    c->dav_write = PROTO_NEW(a, DavWrite, dav_write);
     return c;
 }
 
 Merlion__DavChange *dav_change_add(struct arena *a, Merlion__DavWrite *w, Merlion__DavChange__Action action,
                                    uint64_t account, uint64_t collection, struct slice name)
 {
-    Merlion__DavChange *c = arena_alloc(a, sizeof *c);
-    merlion__dav_change__init(c);
+    Merlion__DavChange *c = PROTO_NEW(a, DavChange, dav_change);
     c->action = action;
     c->account = account;
     c->collection = collection;
@@ -78,8 +75,7 @@ Merlion__DavChange *dav_change_put(struct arena *a, Merlion__DavWrite *w, const 
 
 void dav_change_property(struct arena *a, Merlion__DavChange *c, struct slice name, const struct slice *value)
 {
-    Merlion__Note *p = arena_alloc(a, sizeof *p);
-    merlion__note__init(p);
+    Merlion__Note *p = PROTO_NEW(a, Note, note);
     p->name = arena_str(a, name);
     p->gone = !value;
     if (value)

@@ -94,7 +94,7 @@ struct slice dormant_keys(struct table_reader t, struct arena *a, struct slice a
         struct key k;
         struct slice value;
         struct address_record r;
-        struct slice target = ascii_lower(a, place_entry_next(SYNTAX_LIST, &targets, NULL));
+        struct slice target = arena_lower(a, place_entry_next(SYNTAX_LIST, &targets, NULL));
         struct slice domain = domain_primary(t, address_domain(target));
         target = address_at(&k, target, domain);
         if (target.n == 0)

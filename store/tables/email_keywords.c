@@ -1,7 +1,5 @@
 #include "store/tables/email_keywords.h"
 
-#include "store/tables/text.h"
-
 static const struct {
     const char *name;
     uint32_t flag;
@@ -16,16 +14,11 @@ static uint32_t flag_of(struct slice name)
     return 0;
 }
 
-static int lower(uint8_t c)
-{
-    return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
-}
-
 static bool is_before(struct slice a, struct slice b)
 {
     for (size_t i = 0; i < a.n && i < b.n; i++)
-        if (lower(a.p[i]) != lower(b.p[i]))
-            return lower(a.p[i]) < lower(b.p[i]);
+        if (ascii_lower(a.p[i]) != ascii_lower(b.p[i]))
+            return ascii_lower(a.p[i]) < ascii_lower(b.p[i]);
     return a.n < b.n;
 }
 
@@ -78,7 +71,7 @@ bool email_keywords_set(struct email_keywords *k, struct slice name, bool on)
 struct slice *email_keywords_list(struct email_keywords *k, unsigned *n_r)
 {
     for (unsigned i = 0; i < k->n; i++)
-        k->names[i] = ascii_lower(k->arena, k->names[i]);
+        k->names[i] = arena_lower(k->arena, k->names[i]);
     for (unsigned i = 0; i < FLAGS; i++)
         if (k->flags & flags[i].flag)
             name_set(k, slice_str(flags[i].name), true);

@@ -127,8 +127,7 @@ struct store_env *store_env_ref(struct store_env *env)
 
 void store_env_unref(struct store_env **envp)
 {
-    struct store_env *env = *envp;
-    *envp = NULL;
+    struct store_env *env = PTR_TAKE(*envp);
     if (!env || atomic_fetch_sub(&env->refs, 1) != 1)
         return;
     while (env->idle) {
@@ -202,12 +201,10 @@ int store_env_view(struct store_env *env, struct store_view **v_r)
 
 void store_view_close(struct store_view **vp)
 {
-    struct store_view *v = *vp;
-    *vp = NULL;
+    struct store_view *v = PTR_TAKE(*vp);
     if (!v)
         return;
-    struct store_env *env = v->env;
-    v->env = NULL;
+    struct store_env *env = PTR_TAKE(v->env);
     for (unsigned t = 0; t < TREE_N; t++) {
         if (v->near[t])
             mdb_cursor_close(v->near[t]);

@@ -21,8 +21,7 @@ struct slice migration_left_name(struct slice address, char out[ATTRIBUTE_NAME_M
 
 uint64_t migration_entry_account(struct slice name)
 {
-    uint64_t account;
-    return slice_u64(slice_from(name, sizeof MIGRATION_USER - 1), UINT64_MAX, &account) == 0 ? account : 0;
+    return slice_u64_or(slice_from(name, sizeof MIGRATION_USER - 1), UINT64_MAX, 0);
 }
 
 struct migration_entry migration_entry_read(struct slice value)

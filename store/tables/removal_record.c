@@ -32,7 +32,7 @@ struct slice removed_name_find(struct table_reader t, struct arena *a, struct sl
     bool is_keyword = slice_find(text, '@') == text.n && slice_find(text, '.') == text.n;
     if (is_keyword || text.n >= KEY_MAX)
         return SLICE_LITERAL("");
-    for (struct slice name = ascii_lower(a, text); name.n > 0; name = address_strip(t, name, base)) {
+    for (struct slice name = arena_lower(a, text); name.n > 0; name = address_strip(t, name, base)) {
         if (address_is_removed(t, name))
             return arena_copy(a, name);
         if (address_lookup(t, name, &value))
@@ -45,7 +45,7 @@ struct slice removed_domain_follow(struct table_reader t, struct arena *a, struc
 {
     struct key k;
     struct slice followed;
-    const struct slice domain = ascii_lower(a, address_domain(address));
+    const struct slice domain = arena_lower(a, address_domain(address));
     if (!is_recorded(t, domain))
         return address;
     const struct slice successor = freed_name_get(t, domain).successor;

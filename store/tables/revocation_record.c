@@ -4,7 +4,6 @@
 #include "base/hash.h"
 #include "store/revocations.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -74,8 +73,7 @@ uint64_t grant_digest_to(const char *kind, struct slice address, uint64_t detail
 {
     uint8_t lower[256];
     address = slice_first(address, sizeof lower);
-    for (size_t i = 0; i < address.n; i++)
-        lower[i] = (uint8_t)tolower(address.p[i]);
+    slice_lower(lower, address);
     return digest_of(slice_str(kind), slice_make(lower, address.n), detail);
 }
 

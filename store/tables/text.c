@@ -7,35 +7,9 @@
 /* RFC 5321 4.5.3.1 and RFC 1035 2.3.4. */
 enum { LOCAL_MAX = 64, DOMAIN_MAX = 253, LABEL_MAX = 63, ADDRESS_MAX = 254 };
 
-static bool is_control(int32_t c)
-{
-    return c < 0x20 || (c >= 0x7f && c < 0xa0) || c == 0x2028 || c == 0x2029;
-}
-
-/* Valid UTF-8 without control characters. */
-static bool text_valid(struct slice s)
-{
-    while (s.n) {
-        int32_t c;
-        int n = utf8_step(s.p, s.n, &c);
-        if (n <= 0 || is_control(c))
-            return false;
-        s = slice_from(s, (size_t)n);
-    }
-    return true;
-}
-
 bool line_check(struct slice text)
 {
-    return text_valid(text);
-}
-
-struct slice ascii_lower(struct arena *a, struct slice in)
-{
-    uint8_t *p = arena_alloc(a, in.n ? in.n : 1);
-    for (size_t i = 0; i < in.n; i++)
-        p[i] = in.p[i] >= 'A' && in.p[i] <= 'Z' ? (uint8_t)(in.p[i] + 32) : in.p[i];
-    return slice_make(p, in.n);
+    return utf8_is_line(text);
 }
 
 static bool label_valid(struct slice label)
@@ -52,9 +26,9 @@ static bool label_valid(struct slice label)
 
 bool domain_check(struct arena *a, struct slice in, struct slice *out_r)
 {
-    if (in.n == 0 || in.n > DOMAIN_MAX || !text_valid(in))
+    if (in.n == 0 || in.n > DOMAIN_MAX || !utf8_is_line(in))
         return false;
-    *out_r = ascii_lower(a, in);
+    *out_r = arena_lower(a, in);
     for (struct slice rest = *out_r;;) {
         size_t at = slice_find(rest, '.');
         if (!label_valid(slice_first(rest, at)))
@@ -68,7 +42,7 @@ bool domain_check(struct arena *a, struct slice in, struct slice *out_r)
 /* A dot-string (RFC 5321 4.1.2) with UTF-8 (RFC 6531 3.3). */
 static bool local_valid(struct slice s)
 {
-    if (s.n == 0 || s.n > LOCAL_MAX || !text_valid(s) || s.p[0] == '.' || s.p[s.n - 1] == '.')
+    if (s.n == 0 || s.n > LOCAL_MAX || !utf8_is_line(s) || s.p[0] == '.' || s.p[s.n - 1] == '.')
         return false;
     for (size_t i = 0; i < s.n; i++)
         if (slice_has(SLICE_LITERAL(" \"(),:;<>@[\\]"), s.p[i]) || (i > 0 && s.p[i] == '.' && s.p[i - 1] == '.'))
@@ -83,7 +57,7 @@ bool address_check(struct arena *a, struct slice in, struct slice *out_r)
     if (at == in.n || in.n > ADDRESS_MAX || !local_valid(slice_first(in, at)) ||
         !domain_check(a, slice_from(in, at + 1), &domain))
         return false;
-    *out_r = ascii_lower(a, in);
+    *out_r = arena_lower(a, in);
     return true;
 }
 
@@ -94,12 +68,7 @@ struct slice address_domain(struct slice address)
 
 bool keyword_check(struct slice name)
 {
-    if (name.n == 0 || name.n > KEYWORD_BYTES_MAX)
-        return false;
-    for (size_t i = 0; i < name.n; i++)
-        if (name.p[i] <= ' ' || name.p[i] >= 0x7f || slice_has(SLICE_LITERAL("(){%*\"\\]"), name.p[i]))
-            return false;
-    return true;
+    return name.n > 0 && name.n <= KEYWORD_BYTES_MAX && slice_is_visible(name, "(){%*\"\\]");
 }
 
 /* "." and ".." are no names: clients that keep mailboxes in folders of that name give up the whole account. */
@@ -132,7 +101,7 @@ static void inbox_capitals(uint8_t *p, size_t n)
 bool mailbox_name_check(struct arena *a, uint32_t format, struct slice in, struct slice *out_r)
 {
     size_t max = format >= STORE_FORMAT_WIDE ? MAILBOX_NAME_MAX : MAILBOX_NAME_NARROW;
-    if (in.n == 0 || in.n > max || !text_valid(in) || !levels_valid(in))
+    if (in.n == 0 || in.n > max || !utf8_is_line(in) || !levels_valid(in))
         return false;
     uint8_t *p = arena_alloc(a, in.n);
     memcpy(p, in.p, in.n);

@@ -24,7 +24,6 @@ bool line_check(struct slice text); /* UTF-8 without control characters */
  * follows it (empty: the account itself) point into the name; neither is checked. */
 #define SHARED_PREFIX "Shared/"
 bool shared_name_split(struct slice name, struct slice *address_r, struct slice *inner_r);
-struct slice ascii_lower(struct arena *a, struct slice in);
 /* In any domain or none, with a +detail or without. */
 bool address_is_postmaster(struct slice address);
 bool address_is_abuse(struct slice address);

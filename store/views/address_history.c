@@ -4,7 +4,6 @@
 #include "store/address_release.h"
 #include "store/domains.h"
 #include "store/tables/address_history_schema.h"
-#include "store/tables/text.h"
 #include "store/views/address.h"
 
 uint64_t store_address_mark(struct store_view *v, struct slice address)
@@ -16,7 +15,7 @@ bool store_address_has_passed_on(struct store_view *v, struct slice address, uin
 {
     if (store_address_mark(v, address) <= mark)
         return false;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_account a;
     const struct table_reader t = view_reader(v);
     const struct address_path p = address_path_find(t, &arena, address);
@@ -28,7 +27,6 @@ bool store_address_has_passed_on(struct store_view *v, struct slice address, uin
         const struct address_history h = address_history_get(t, p.hops[i]);
         has_passed_on |= (!holder ? h.ended : holder == h.holder ? h.other : h.last) > mark;
     }
-    arena_close(&arena);
     return has_passed_on;
 }
 
@@ -40,7 +38,7 @@ static bool name_has_passed_on(struct table_reader t, struct slice domain, uint6
 
 bool store_address_is_reassigned(struct store_view *v, struct slice address, int64_t since_ms)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     bool was_released = false;
     const uint64_t mark = since_ms > 0 ? (uint64_t)since_ms : 0;
     const bool is_valid = store_address_form(&arena, address, &address);
@@ -52,6 +50,5 @@ bool store_address_is_reassigned(struct store_view *v, struct slice address, int
         for (size_t i = 0; i < p.n; i++)
             was_released |= store_address_released(v, p.hops[i]) > since_ms / 1000;
     }
-    arena_close(&arena);
     return was_released;
 }

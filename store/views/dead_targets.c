@@ -1,6 +1,7 @@
 /* Finds alias targets that have no recipient (store/dead_targets.h). Any thread. */
 #include "store/dead_targets.h"
 
+#include "base/split.h"
 #include "store/domain_place.h"
 #include "store/everyone.h"
 #include "store/old_server.h"
@@ -46,9 +47,8 @@ static bool is_finding(struct walk *w, struct slice key, struct slice value)
     buf_append_byte(&alias, '@');
     buf_append_slice(&alias, slice_first(key, slice_find(key, 0)));
     for (struct slice rest = r.targets; rest.n > 0; w->used++) {
-        struct slice target = slice_first(rest, slice_find(rest, 0));
+        struct slice target = split_next(&rest, 0);
         counts[store_target_is_dead(w->v, buf_slice(&alias), target)]++;
-        rest = slice_from(rest, target.n + 1);
     }
     bool found = w->each(w->arg, buf_slice(&alias), counts[false], counts[true]);
     buf_close(&alias);

@@ -43,9 +43,8 @@ int64_t store_domain_since_ms(struct store_view *v, struct slice name)
 {
     struct key k;
     struct slice text;
-    uint64_t time_ms;
     (void)table_string(view_reader(v), TABLE_SETTING, key_domain_setting(&k, SINCE_PREFIX, name), &text);
-    return slice_u64(text, INT64_MAX, &time_ms) == 0 ? (int64_t)time_ms : 0;
+    return (int64_t)slice_u64_or(text, INT64_MAX, 0);
 }
 
 bool store_domain_rename_get(struct store_view *v, struct store_domain_rename *r_r)

@@ -102,7 +102,7 @@ static bool scope_reads_any(const struct scope *s, struct slice mailboxes)
 
 static void state_format(const struct scope *s, struct position p, char text_r[EMAIL_STATE_SIZE])
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     struct slice renewed;
     if (store_setting_get(s->v, SLICE_LITERAL(RENEWED_TIME), &renewed) == 0)
         buf_put_bytes(&b, renewed);
@@ -122,7 +122,6 @@ static void state_format(const struct scope *s, struct position p, char text_r[E
     }
     snprintf(text_r, EMAIL_STATE_SIZE, "%llx-%x-%llx", (unsigned long long)p.modseq, (unsigned)p.number,
              (unsigned long long)(checksum64(buf_slice(&b)) >> 16));
-    buf_close(&b);
 }
 
 static uint64_t hex_take(struct slice *text)

@@ -1,5 +1,8 @@
 #include "store/forwards.h"
 
+#include "base/domain_part.h"
+#include "base/split.h"
+#include "base/text.h"
 #include "store/domain_place.h"
 #include "store/tables/env.h"
 #include "store/views/ownership.h"
@@ -8,13 +11,9 @@
 static bool has_remote(struct store_view *v, struct slice targets, unsigned *used)
 {
     for (; targets.n > 0; ++*used) {
-        struct slice target = slice_first(targets, slice_find(targets, 0));
-        size_t at = target.n;
-        while (at > 0 && target.p[at - 1] != '@')
-            at--;
-        if (at > 0 && store_domain_place(v, slice_from(target, at)) == DOMAIN_OUTSIDE)
+        struct slice target = split_next(&targets, 0);
+        if (slice_has(target, '@') && store_domain_place(v, domain_part(target)) == DOMAIN_OUTSIDE)
             return true;
-        targets = slice_from(targets, target.n + 1);
     }
     return false;
 }

@@ -27,16 +27,14 @@ static bool is_listed(struct slice rest, struct slice address)
 bool journal_scope_has(const struct journal_scope *s, struct slice address)
 {
     struct slice of = slice_trim(s->of);
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     if (!s->on || of.n == 0)
         return s->on;
     if (is_listed(of, address))
         return true;
     /* In a domain alias, or a user whom a domain rename has not moved yet. */
-    struct slice primary = store_address_primary(s->view, &a, ascii_lower(&a, address));
-    bool listed = !slice_ieq(primary, address) && is_listed(of, primary);
-    arena_close(&a);
-    return listed;
+    struct slice primary = store_address_primary(s->view, &a, arena_lower(&a, address));
+    return !slice_ieq(primary, address) && is_listed(of, primary);
 }
 
 bool store_journal_has(struct store_view *v, uint64_t account, struct slice sender)

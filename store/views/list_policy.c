@@ -44,12 +44,10 @@ static struct slice alias_name(struct store_view *v, struct arena *a, struct sli
 
 bool store_list_is_restricted(struct store_view *v, struct slice address)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct slice alias = alias_name(v, &a, address);
-    bool restricted = alias.n > 0 && !(slice_eq(store_list_senders(v, alias), SLICE_LITERAL("anyone")) &&
-                                       slice_eq(store_list_send_as(v, alias), SLICE_LITERAL("members")));
-    arena_close(&a);
-    return restricted;
+    return alias.n > 0 && !(slice_eq(store_list_senders(v, alias), SLICE_LITERAL("anyone")) &&
+                            slice_eq(store_list_send_as(v, alias), SLICE_LITERAL("members")));
 }
 
 struct slice list_send_as_targets(struct store_view *v, struct arena *a, struct slice address, struct slice targets)
@@ -126,10 +124,8 @@ bool list_gate_admits(struct list_gate *gate, struct store_view *v, struct arena
 
 bool store_list_admits(struct store_view *v, struct list_gate *gate, struct slice alias)
 {
-    struct arena a = {0};
-    bool admits = list_gate_admits(gate, v, &a, alias);
-    arena_close(&a);
-    return admits;
+    AUTO_ARENA a = {};
+    return list_gate_admits(gate, v, &a, alias);
 }
 
 /* A listing asks the same for each share, and each answer costs up to a lookup for each member. */

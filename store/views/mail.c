@@ -354,7 +354,7 @@ static void expunged_collect(struct store_view *v, uint64_t home, uint64_t mailb
 {
     struct key k;
     struct slice key, value;
-    struct buf ranges = {0};
+    AUTO_BUF ranges = {};
     struct uid_range r;
     struct table_cursor *c = view_cursor(v, TABLE_EXPUNGED);
     for (bool has = cursor_seek(c, key_expunged(&k, home, since + 1, 0, 0), &key, &value);
@@ -367,7 +367,6 @@ static void expunged_collect(struct store_view *v, uint64_t home, uint64_t mailb
         }
     view_cursor_close(c);
     uid_set_add_many(expunged, (struct uid_range *)(void *)ranges.base, buf_len(&ranges) / sizeof r);
-    buf_close(&ranges);
 }
 
 /* 0, or ERR_STALE: the account has forgotten some. */

@@ -5,8 +5,6 @@
 
 bool store_mailbox_name_valid(struct slice name)
 {
-    struct arena arena = {0};
-    bool is_valid = mailbox_name_check(&arena, STORE_FORMAT_LIVE, name, &name);
-    arena_close(&arena);
-    return is_valid;
+    AUTO_ARENA arena = {};
+    return mailbox_name_check(&arena, STORE_FORMAT_LIVE, name, &name);
 }

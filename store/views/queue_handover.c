@@ -67,8 +67,7 @@ static Merlion__Body *body_export(struct store_view *v, struct arena *a, const s
     struct slice summary;
     if (store_content_get(v, &i->hash, &content) || store_summary(v, content.email_id, &summary))
         return NULL;
-    Merlion__Body *body = arena_alloc(a, sizeof *body);
-    merlion__body__init(body);
+    Merlion__Body *body = PROTO_NEW(a, Body, body);
     body->hash = binary_copy(a, key_hash(&i->hash));
     body->size = i->size;
     body->summary = binary_copy(a, summary);
@@ -81,7 +80,7 @@ Merlion__HandoverLeg *store_parked_export(struct store_view *v, struct arena *a,
     char destination[WAITING_DESTINATION_SIZE];
     struct store_queue_item i;
     struct queue_leg_record l;
-    struct buf record = {0};
+    AUTO_BUF record = {};
     if (!leg_read(v, at->item, at->leg, &i, &l))
         return NULL;
     if (i.flags & QUEUE_LOCAL) {
@@ -90,8 +89,7 @@ Merlion__HandoverLeg *store_parked_export(struct store_view *v, struct arena *a,
         l.l.destination = waiting_destination(id_global(t, ID_ACCOUNT, 0, owner), false, destination);
     }
     i.account = id_global(t, ID_ACCOUNT, 0, i.account);
-    Merlion__HandoverLeg *out = arena_alloc(a, sizeof *out);
-    merlion__handover_leg__init(out);
+    Merlion__HandoverLeg *out = PROTO_NEW(a, HandoverLeg, handover_leg);
     out->item = at->item;
     out->leg = at->leg;
     out->domain = arena_str(a, store_queue_domain(v, a, at->item, at->leg));
@@ -101,6 +99,5 @@ Merlion__HandoverLeg *store_parked_export(struct store_view *v, struct arena *a,
     buf_clear(&record);
     record_queue_leg_write(&record, &l);
     out->leg_record = binary_copy(a, buf_slice(&record));
-    buf_close(&record);
     return out->body ? out : NULL;
 }

@@ -30,10 +30,8 @@ bool store_dormant_get(struct store_view *v, struct slice address, int64_t now_m
 
 bool store_dormant_had_target(struct store_view *v, struct slice address, const struct dormant *d, struct slice target)
 {
-    struct arena a = {0};
-    bool had = dormant_keys_meet(d->former, dormant_keys(view_reader(v), &a, address, target));
-    arena_close(&a);
-    return had;
+    AUTO_ARENA a = {};
+    return dormant_keys_meet(d->former, dormant_keys(view_reader(v), &a, address, target));
 }
 
 bool store_dormant_has_place(struct store_view *v, const struct dormant_reference *r)

@@ -1,7 +1,6 @@
 /* Reads of removed users (store/removed_users.h). Any thread. */
 #include "store/removed_users.h"
 
-#include "store/tables/text.h"
 #include "store/views/address.h"
 
 bool removed_user_read(struct slice key, struct slice text, struct removed_user *user_r)

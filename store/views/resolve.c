@@ -1,4 +1,5 @@
 #include "base/order.h"
+#include "base/split.h"
 #include "store/domain_place.h"
 #include "store/everyone.h"
 #include "store/hidden.h"
@@ -155,14 +156,7 @@ static void account_add(struct store_list *l, struct store_view *v, uint64_t id,
 
 static bool foreign_has(const struct resolve_foreign *f, struct slice address)
 {
-    struct slice rest = slice_make(f->text, f->n);
-    while (rest.n) {
-        size_t n = slice_find(rest, 0);
-        if (slice_eq(slice_first(rest, n), address))
-            return true;
-        rest = slice_from(rest, n + 1);
-    }
-    return false;
+    return split_has(slice_make(f->text, f->n), 0, address);
 }
 
 static void foreign_add(struct store_list *l, struct slice address)

@@ -15,8 +15,7 @@ struct search {
 
 static void candidate_check(struct search *s, struct slice local, struct slice domain)
 {
-    buf_clear(&s->address);
-    buf_append_slice(&s->address, local);
+    buf_set(&s->address, local);
     buf_append_byte(&s->address, '@');
     buf_append_slice(&s->address, domain);
     if (store_address_belongs(s->v, s->account, buf_slice(&s->address)) && !s->each(s->arg, buf_slice(&s->address)))

@@ -1,3 +1,4 @@
+#include "base/split.h"
 #include "store/send_as.h"
 #include "store/tables/text.h"
 #include "store/views/list_policy.h"
@@ -27,10 +28,8 @@ struct claim {
 static void targets_add(struct claim *c, struct slice targets)
 {
     while (targets.n > 0 && c->target_n++ < TARGETS_MAX) {
-        struct slice target = slice_first(targets, slice_find(targets, 0));
-        buf_append_slice(&c->next, target);
+        buf_append_slice(&c->next, split_next(&targets, 0));
         buf_append_byte(&c->next, 0);
-        targets = slice_from(targets, target.n + 1);
     }
 }
 
@@ -52,10 +51,9 @@ static void level_look(struct claim *c)
     struct buf level = c->next;
     c->next = (struct buf){0};
     for (struct slice rest = buf_slice(&level); rest.n > 0 && !c->own;) {
-        struct slice target = slice_first(rest, slice_find(rest, 0));
+        struct slice target = split_next(&rest, 0);
         address_look(c, target);
         arena_reset(&c->arena);
-        rest = slice_from(rest, target.n + 1);
     }
     buf_close(&level);
 }
@@ -85,10 +83,9 @@ static bool reaches_others(struct claim *c, const struct address_record *r)
     if (r->kind == ADDRESS_USER)
         return r->account != c->account;
     for (struct slice rest = r->targets; rest.n > 0;) {
-        struct slice target = slice_first(rest, slice_find(rest, 0));
+        struct slice target = split_next(&rest, 0);
         if (c->target_n++ == ALIAS_DEPTH_MAX || !address_find(c->v, target, &next) || reaches_others(c, &next))
             return true;
-        rest = slice_from(rest, target.n + 1);
     }
     return false;
 }

@@ -123,7 +123,7 @@ int store_visible_find(struct store_view *v, struct arena *a, struct slice name,
     m_r->rights = STORE_RIGHTS_ALL;
     if (rc != ERR_NOTFOUND || !shared_name_split(name, &address, &inner))
         return rc;
-    rc = store_account_find(v, ascii_lower(a, address), &owner);
+    rc = store_account_find(v, arena_lower(a, address), &owner);
     if (rc == 0)
         rc = store_mailbox_find(v, owner.id, inner, m_r);
     if (rc)
@@ -273,7 +273,7 @@ static int name_order(const void *x, const void *y)
 /* The first name from name + "/" on is the first child, if there is any. */
 static bool has_child(const struct listing *l, struct slice name)
 {
-    struct buf below = {0};
+    AUTO_BUF below = {};
     buf_append_slice(&below, name);
     buf_append_byte(&below, '/');
     struct visible wanted = {.name = buf_slice(&below)};
@@ -285,9 +285,7 @@ static bool has_child(const struct listing *l, struct slice name)
         else
             high = middle;
     }
-    bool has = low < l->n && key_starts(l->at[low].name, wanted.name);
-    buf_close(&below);
-    return has;
+    return low < l->n && key_starts(l->at[low].name, wanted.name);
 }
 
 static void level_tell(struct listing *l, struct slice name)

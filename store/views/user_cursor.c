@@ -54,8 +54,7 @@ void store_user_cursor_free(struct store_user_cursor **c)
     view_cursor_close((*c)->usage.cursor);
     view_cursor_close((*c)->holder.cursor);
     view_cursor_close((*c)->attribute.cursor);
-    mem_free(*c);
-    *c = NULL;
+    mem_free(PTR_TAKE(*c));
 }
 
 bool store_user_cursor_summary(struct store_user_cursor *c, uint64_t account, struct store_user_summary *summary_r)

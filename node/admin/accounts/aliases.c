@@ -1,4 +1,5 @@
 /* mailctl alias. Main loop. */
+#include "base/json.h"
 #include "base/split.h"
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access_walk.h"
@@ -11,7 +12,6 @@
 #include "node/admin/common/text_check.h"
 #include "node/admin/steps.h"
 #include "node/identity/auth/account_kind.h"
-#include "node/identity/directory/directory.h"
 #include "node/identity/directory/dormant_notes.h"
 #include "node/identity/directory/old_login.h"
 #include "protocol/admin/display_name.h"
@@ -21,8 +21,6 @@
 #include "store/dormant.h"
 #include "store/everyone.h"
 #include "store/sieve.h"
-
-#include <stdio.h>
 
 enum { TARGETS_MAX = 1001 }; /* more than an alias may have: the state refuses them */
 
@@ -217,7 +215,7 @@ static void sweep_report(struct admin_call *c, json_t *before)
         return;
     const json_t *after = admin_scan(c, references_scan);
     for (size_t i = json_array_size(before); i-- > 0;)
-        if (!after || referrers_have(after, json_array_get(before, i)))
+        if (!after || json_array_has(after, json_array_get(before, i)))
             json_array_remove(before, i);
     admin_referrers_note(admin_result(c), before, "no longer refers to this address");
     admin_referrers_note(admin_result(c), after, "still refers to this address");

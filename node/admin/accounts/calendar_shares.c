@@ -50,14 +50,12 @@ static json_t *shares_of(const struct selection *s, uint64_t collection)
 static json_t *display_name_of(const struct selection *s, const struct dav_collection *c)
 {
     struct slice stored;
-    struct buf document = {0};
+    AUTO_BUF document = {};
     const struct xml_node *root;
     if (!dav_properties_find(store_dav_properties(s->view, c), SLICE_LITERAL("{DAV:}displayname"), &stored))
         return json_string("");
     buf_printf(&document, "<name>%.*s</name>", (int)stored.n, (const char *)stored.p);
-    json_t *name = admin_text(xml_parse(buf_slice(&document), admin_arena(s->call), &root) ? stored : xml_value(root));
-    buf_close(&document);
-    return name;
+    return admin_text(xml_parse(buf_slice(&document), admin_arena(s->call), &root) ? stored : xml_value(root));
 }
 
 static bool row_add(void *arg, const struct dav_collection *c)

@@ -39,12 +39,10 @@ static json_t *services_json(struct store_view *v, const struct store_account *a
 
 static json_t *profile_path(struct slice address)
 {
-    struct buf path = {0};
+    AUTO_BUF path = {};
     buf_append_str(&path, "/mail.mobileconfig?emailaddress=");
     percent_encode(address, PERCENT_FORM, &path);
-    json_t *text = admin_text(buf_slice(&path));
-    buf_close(&path);
-    return text;
+    return admin_text(buf_slice(&path));
 }
 
 static void client_setup(struct admin_call *c)

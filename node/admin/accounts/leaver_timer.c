@@ -17,13 +17,12 @@ static bool account_see(void *arg, uint64_t account, struct slice stored)
 {
     struct search *s = arg;
     struct store_account a;
-    json_t *record = stored.n ? leaver_record_get(s->view, account) : NULL;
+    json_auto_t *record = stored.n ? leaver_record_get(s->view, account) : NULL;
     if (record && store_account_get(s->view, account, &a) == 0 &&
         leaver_duty(s->view, &a, record, s->now_ms) != LEAVER_NOTHING)
         s->due = admin_text(a.address);
     s->seen += record ? 10 : 1; /* parsing takes longer than a lookup */
     s->last = account;
-    json_decref(record);
     return !s->due && s->seen < ACCOUNTS_PER_TICK;
 }
 

@@ -66,7 +66,7 @@ static void link_propose(struct admin_call *c, struct store_view *v, enum link_k
                          const struct store_account *account, int64_t expires_ms)
 {
     char secret[LINK_SECRET_SIZE];
-    struct buf record = {0};
+    AUTO_BUF record = {};
     const struct link_request request = {.kind = kind,
                                          .account = account,
                                          .maker = c->principal.account,
@@ -88,7 +88,6 @@ static void link_propose(struct admin_call *c, struct store_view *v, enum link_k
     json_object_update_new(admin_result(c), answer);
     admin_attribute_set(c, link_owner(account ? account->id : 0), SLICE_LITERAL(LINK_ATTRIBUTE), buf_slice(&record),
                         "address");
-    buf_close(&record);
 }
 
 /* Why the account cannot get a link, to follow its address; NULL if it can. A link that is made during a suspension works after it. */

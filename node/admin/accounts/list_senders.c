@@ -1,4 +1,5 @@
 /* The options --senders and --send-as of mailctl alias, and their fields in apply and export. */
+#include "base/arena_take.h"
 #include "base/split.h"
 #include "node/identity/access/access.h"
 #include "node/admin/accounts/sender_policy.h"
@@ -7,11 +8,10 @@
 #include "node/admin/common/list_edit.h"
 #include "node/core/runtime/address.h"
 #include "store/attribute_value.h"
+#include "store/binary.h"
 #include "store/domain_place.h"
 #include "store/removal.h"
 #include "store/subaddress.h"
-
-#include <stdio.h>
 
 struct list_option {
     const char *argument, *attribute;
@@ -33,7 +33,7 @@ enum { OPTION_COUNT = sizeof options / sizeof options[0] };
 static bool word_read(const struct list_option *option, const char *word, bool is_alone, struct buf *out)
 {
     char ascii[ADDRESS_TEXT_MAX];
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice canonical = slice_str(word);
     bool valid = is_alone && (strcmp(word, option->alone) == 0 || strcmp(word, NOBODY) == 0);
     for (size_t i = 0; i < 2 && option->keywords[i]; i++)
@@ -42,7 +42,6 @@ static bool word_read(const struct list_option *option, const char *word, bool i
         valid = store_address_form(&arena, slice_str(address_ascii(slice_str(word), ascii)), &canonical);
     if (valid)
         buf_append_slice(out, canonical);
-    arena_close(&arena);
     return valid;
 }
 
@@ -72,15 +71,6 @@ const char *list_send_as_field_read(const json_t *given, struct buf *out)
     return option_read(&options[1], given, out);
 }
 
-static bool has_word(struct slice words, struct slice word)
-{
-    while (words.n > 0) {
-        if (slice_eq(split_next(&words, 0), word))
-            return true;
-    }
-    return false;
-}
-
 /* An address outside the principal's domains may stay, but cannot be added. False: the call has failed. */
 static bool send_as_check(struct admin_call *c, struct slice words)
 {
@@ -92,7 +82,7 @@ static bool send_as_check(struct admin_call *c, struct slice words)
     struct slice present = store_list_send_as(v, admin_lower(admin_arg_string(&c->request, "address"), alias));
     while (words.n > 0 && refused.n == 0) {
         struct slice word = split_next(&words, 0);
-        if (slice_find(word, '@') < word.n && !access_reaches(v, &c->principal, word) && !has_word(present, word))
+        if (slice_find(word, '@') < word.n && !access_reaches(v, &c->principal, word) && !split_has(present, 0, word))
             refused = word;
     }
     if (refused.n > 0)
@@ -107,8 +97,7 @@ static bool words_take(struct admin_call *c, const struct list_option *option, c
 {
     struct buf value = {0};
     const char *expected = option_read(option, given, &value);
-    *stored_r = arena_copy(a, buf_slice(&value));
-    buf_close(&value);
+    *stored_r = arena_take(a, &value);
     if (expected) {
         admin_fail(c, ERR_INVALID, "separate the values with spaces, and give the targets before this option",
                    "%s: expected %s", option == options ? "--senders" : "--send-as", expected);
@@ -125,8 +114,7 @@ static bool option_take(struct admin_call *c, const struct list_option *option, 
         return true;
     if (!words_take(c, option, given, a, &stored))
         return false;
-    Merlion__Attribute *attribute = arena_alloc(a, sizeof *attribute);
-    merlion__attribute__init(attribute);
+    Merlion__Attribute *attribute = PROTO_NEW(a, Attribute, attribute);
     attribute->name = (ProtobufCBinaryData){strlen(option->attribute), (uint8_t *)option->attribute};
     attribute->value = (ProtobufCBinaryData){stored.n, (uint8_t *)stored.p};
     op->attributes[op->n_attributes++] = attribute;

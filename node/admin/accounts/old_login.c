@@ -4,7 +4,6 @@
 #include "base/utc.h"
 #include "node/admin/steps.h"
 #include "node/identity/access/access.h"
-#include "node/admin/common/attributes.h"
 #include "node/admin/roles/roles.h"
 #include "node/identity/directory/old_login.h"
 #include "store/command.pb-c.h"

@@ -97,14 +97,12 @@ static bool other_address_visit(void *arg, struct slice alias, struct slice targ
 
 static bool leads_there(struct search *s, struct slice alias, struct slice target)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct slice primary = store_address_primary(s->v, &a, target);
     struct slice domain = slice_from(s->account.address, slice_find(s->account.address, '@') + 1);
-    bool leads = json_object_getn(s->lists, (const char *)primary.p, primary.n) ||
-                 (store_target_is_everyone(s->v, alias, target) && store_everyone_has(s->v, s->account.id) &&
-                  slice_eq(slice_from(primary, 2), store_domain_primary(s->v, domain)));
-    arena_close(&a);
-    return leads;
+    return json_object_getn(s->lists, (const char *)primary.p, primary.n) ||
+           (store_target_is_everyone(s->v, alias, target) && store_everyone_has(s->v, s->account.id) &&
+            slice_eq(slice_from(primary, 2), store_domain_primary(s->v, domain)));
 }
 
 static bool indirect_check(struct search *s, struct slice alias, struct slice targets)

@@ -137,14 +137,13 @@ ADMIN_PREVIEW(user_removal, removal_count)
 
 static void erasure_count(struct preview *p)
 {
-    json_t *found = removed_users_find(p->view, p->principal, p->request);
+    json_auto_t *found = removed_users_find(p->view, p->principal, p->request);
     const json_t *user = json_array_size(found) == 1 ? json_array_get(found, 0) : NULL;
     if (json_get_bool(user, "live"))
         live_user_count(p, true);
     else if (user)
         preview_add(p, &deleted, json_get_slice(user, "address"), json_get_u64(user, "messages"),
                     json_get_u64(user, "used"));
-    json_decref(found);
 }
 ADMIN_PREVIEW(user_erasure, erasure_count)
 

@@ -107,7 +107,7 @@ json_t *removed_user_note(struct store_view *v, const struct principal *p, struc
     static const struct principal administrator = {.role = ROLE_ADMINISTRATOR};
     struct search s = {.rows = {.view = v, .principal = p ? p : &administrator, .domain = domain_part(address)},
                        .address = address};
-    json_t *rows = search_run(&s);
+    json_auto_t *rows = search_run(&s);
     json_t *note = nullptr;
     for (size_t i = json_array_size(rows); i > 0 && !note; i--) {
         const json_t *row = json_array_get(rows, i - 1);
@@ -117,7 +117,6 @@ json_t *removed_user_note(struct store_view *v, const struct principal *p, struc
                              "it back while the address is free: mailctl user reinstate %s --id %lld",
                              json_get_text(row, "address"), json_get_int(row, "id"));
     }
-    json_decref(rows);
     return note;
 }
 

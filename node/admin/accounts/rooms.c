@@ -7,7 +7,6 @@
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
 #include "node/admin/accounts/shared_mailbox.h"
-#include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/identity/references/referrers.h"
 #include "node/admin/steps.h"

@@ -1,4 +1,5 @@
 /* mailctl sender block, allow, trust, remove and list. Main loop. */
+#include "base/json.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/accounts/sender_policy.h"
 
@@ -57,8 +58,7 @@ struct edit {
 static bool pattern_add(struct edit *e, const char *given)
 {
     struct slice old;
-    buf_clear(&e->name);
-    buf_append_str(&e->name, SENDER_ENTRY_PREFIX);
+    buf_set(&e->name, slice_str(SENDER_ENTRY_PREFIX));
     const char *expected = sender_pattern_read(given, &e->name);
     if (expected) {
         admin_fail(e->call, ERR_INVALID, "for example: eve@example.com, example.com or 192.0.2.0/24",
@@ -145,8 +145,7 @@ static void changes_show(struct admin_call *c, json_t *data)
     bool exists = admin_scope_parse(v, admin_arg_string(&c->request, "for"), SCOPE_ANY, &scope, &ignored) == 0;
     for (size_t i = 0; exists && i < json_array_size(patterns); i++) {
         struct slice value;
-        buf_clear(&name);
-        buf_append_str(&name, SENDER_ENTRY_PREFIX);
+        buf_set(&name, slice_str(SENDER_ENTRY_PREFIX));
         (void)sender_pattern_read(json_string_value(json_array_get(patterns, i)), &name);
         sender_entry_respell(v, scope.owner, &name);
         (void)store_attribute_get(v, scope.owner, buf_slice(&name), &value);
@@ -237,10 +236,10 @@ static void page_fill(struct page *p, const struct admin_scope *scope, bool all,
     struct attribute_owner owner = scope->owner;
     json_int_t kind = json_integer_value(json_array_get(cursor, 0));
     if (all && (kind == OWNER_DOMAIN || kind == OWNER_ACCOUNT))
-        owner = (struct attribute_owner){(enum attribute_owner_kind)kind,
-                                         (uint64_t)json_integer_value(json_array_get(cursor, 1)),
-                                         slice_str(json_string_value(json_array_get(cursor, 2)))};
-    owner_continue(p, owner, slice_str(json_string_value(json_array_get(cursor, 3))));
+        owner =
+            (struct attribute_owner){(enum attribute_owner_kind)kind,
+                                     (uint64_t)json_integer_value(json_array_get(cursor, 1)), json_slice_at(cursor, 2)};
+    owner_continue(p, owner, json_slice_at(cursor, 3));
     for (enum attribute_owner_kind next = OWNER_DOMAIN; all && !p->cursor && next <= OWNER_ACCOUNT; next++)
         if (next >= owner.kind)
             store_attribute_owner_each(p->view, next, next == owner.kind ? &owner : NULL, owner_list, p);
@@ -260,7 +259,7 @@ static void confined_page_fill(struct page *p, const struct principal *principal
     if (name && admin_scope_parse(p->view, name, SCOPE_DOMAIN | SCOPE_USER, &last, &ignored) == 0 &&
         access_reaches(p->view, principal, slice_str(last.name))) {
         last.owner.name = slice_str(last.name);
-        owner_continue(p, last.owner, slice_str(json_string_value(json_array_get(cursor, 3))));
+        owner_continue(p, last.owner, json_slice_at(cursor, 3));
     }
     if (!p->cursor)
         access_owner_each(p->view, principal, slice_str(name), confined_owner_list, p);

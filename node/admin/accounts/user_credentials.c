@@ -1,14 +1,12 @@
 /* mailctl user credentials list, and what other commands say and do about these credentials. Main loop. */
 #include "node/admin/accounts/user_credentials.h"
 
-#include "base/hash.h"
 #include "base/json.h"
 #include "node/identity/access/credentials.h"
 #include "node/admin/common/leaver_record.h"
 #include "node/admin/common/mail.h"
 #include "node/identity/auth/admission.h"
 #include "node/identity/auth/app_password.h"
-#include "node/identity/auth/password.h"
 
 #include <inttypes.h>
 
@@ -132,7 +130,7 @@ static void report(struct admin_call *c, json_t *data, bool only_api_tokens)
 {
     char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct store_view *v = admin_view_if_possible(c);
     if (!v)
         return;
@@ -148,7 +146,6 @@ static void report(struct admin_call *c, json_t *data, bool only_api_tokens)
         admin_note(data, json_sprintf("Still valid:%.*s.", (int)buf_len(&text) - 1, buf_slice(&text).p + 1));
         admin_note(data, json_sprintf("To revoke them, run: mailctl user credentials revoke %s", address));
     }
-    buf_close(&text);
 }
 
 void user_credentials_report(struct admin_call *c, json_t *data)
@@ -174,7 +171,7 @@ void user_orphaned_tokens_report(struct admin_call *c, json_t *data)
     search.v = admin_view_if_possible(c);
     if (!search.v)
         return;
-    struct buf note = {};
+    AUTO_BUF note = {};
     search.names = manages_tokens(c) ? json_array() : nullptr;
     const unsigned n = tokens_search(c, search);
     buf_append_str(&note, "API tokens that the user has made are still valid");
@@ -183,7 +180,6 @@ void user_orphaned_tokens_report(struct admin_call *c, json_t *data)
     if (n)
         admin_note(data, admin_text(buf_slice(&note)));
     json_decref(search.names);
-    buf_close(&note);
 }
 
 /* ---- revocation ---- */

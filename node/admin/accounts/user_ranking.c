@@ -78,8 +78,7 @@ void user_ranking_free(struct user_ranking **r)
 {
     if (*r)
         mem_free((*r)->batch);
-    mem_free(*r);
-    *r = NULL;
+    mem_free(PTR_TAKE(*r));
 }
 
 /* ---- the batch ---- */

@@ -119,7 +119,7 @@ ADMIN_COROUTINE(inherited_add)
         const char *detail = json_get_string(r, "detail");
         json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name",
                                   strcmp(kind, "script") ? json_string(name) : json_sprintf("%s of %s", detail, name));
-        if (!referrers_have(inherits, entry)) {
+        if (!json_array_has(inherits, entry)) {
             json_array_append(inherits, entry);
             json_array_append(strcmp(kind, "script") ? added : scripts, entry);
         }

@@ -215,9 +215,8 @@ static void revoked_app_passwords_find(struct admin_call *c)
     struct store_view *v = admin_view_if_possible(c);
     if (!v || store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS || !admin_account_find(v, arg(c, "address"), &a))
         return;
-    json_t *valid = user_credentials_describe(c, v, &a);
+    json_auto_t *valid = user_credentials_describe(c, v, &a);
     json_object_set(admin_result(c), "revoked_app_passwords", json_object_get(valid, "app_passwords"));
-    json_decref(valid);
 }
 
 static void user_passwd_now(struct admin_call *c)

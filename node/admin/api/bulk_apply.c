@@ -3,6 +3,7 @@
  *
  *   decode ──► text... ──► plan ──► lines... ──► passwords, lines... ──► run ──► lines... */
 #include "base/json.h"
+#include "base/utf8.h"
 #include "node/admin/zone_rules.h"
 #include "node/admin/api/bulk.h"
 
@@ -191,7 +192,7 @@ static int records_fetch(struct upload *u)
 
 static void run_announce(struct upload *u)
 {
-    struct buf event = {0};
+    AUTO_BUF event = {};
 
     if (buf_len(&u->passwords) > 0) { /* before the users exist, in case this node fails */
         array_write("passwords", &u->passwords, &event);
@@ -201,7 +202,6 @@ static void run_announce(struct upload *u)
     }
     buf_printf(&event, "{\"done\":0,\"of\":%" JSON_INTEGER_FORMAT "}", json_get_int(u->result, "to_make"));
     event_send(u, "progress", &event);
-    buf_close(&event);
 }
 
 static int plan_run(struct upload *u)
@@ -236,7 +236,7 @@ static int invalid_refuse(struct upload *u)
         return rc;
     const char *lines = json_get_string(u->co->data, "text");
     json_int_t n = json_get_int(u->result, "error_count");
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     buf_append(&text, lines, strcspn(lines, "\n"));
     if (n > 1)
@@ -244,7 +244,6 @@ static int invalid_refuse(struct upload *u)
     buf_append_byte(&text, 0);
     rc = api_error_set(u->co, ERR_INVALID, (const char *)buf_slice(&text).p,
                        "nothing was changed; dry_run lists the errors");
-    buf_close(&text);
     return rc;
 }
 
@@ -290,9 +289,7 @@ static int text_send(struct upload *u)
 {
     int rc = 0;
     for (struct slice rest = buf_slice(&u->text); rest.n > 0 && rc == 0;) {
-        struct slice piece = slice_first(rest, PIECE_MAX);
-        while (piece.n < rest.n && (rest.p[piece.n] & 0xc0) == 0x80) /* between characters */
-            piece.n--;
+        struct slice piece = utf8_cut(rest, PIECE_MAX);
         rc = step_call(u, "text", json_pack("{s:o}", "text", json_stringn_nocheck((const char *)piece.p, piece.n)));
         rest = slice_from(rest, piece.n);
     }
@@ -321,7 +318,7 @@ static void decode_work(void *arg)
 
 static int file_decode(struct upload *u)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     int rc = api_compute(u->co, decode_work, u);
 
     if (rc || u->status == 0)
@@ -331,7 +328,6 @@ static int file_decode(struct upload *u)
     buf_append_byte(&text, 0);
     u->has_result = u->dry_run;
     rc = api_error_set(u->co, ERR_INVALID, (const char *)buf_slice(&text).p, "nothing was changed");
-    buf_close(&text);
     return rc;
 }
 

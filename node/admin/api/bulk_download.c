@@ -52,16 +52,15 @@ static int step_call(struct download *d, const char *step, json_t *args)
 
 static void file_end(struct download *d)
 {
-    struct buf record = {0};
+    AUTO_BUF record = {};
     zip_entry_end(&d->zip, &d->out, &record);
     spool_write(d->directory, buf_slice(&record));
-    buf_close(&record);
 }
 
 /* The mailbox's id keeps file names apart where the paths of two mailboxes are the same, or differ only in case. */
 static void message_begin(struct download *d, const json_t *row)
 {
-    struct buf path = {0};
+    AUTO_BUF path = {};
     d->uid = json_get_u64(row, "uid");
     if (d->mailbox) {
         zip_directory_path(json_get_slice(d->mailbox, "name"), &path);
@@ -71,7 +70,6 @@ static void message_begin(struct download *d, const json_t *row)
         buf_append_slice(&path, json_get_slice(row, "file"));
     }
     zip_entry_begin(&d->zip, buf_slice(&path), (int64_t)json_get_u64(row, "received_ms"), &d->out);
-    buf_close(&path);
 }
 
 static int piece_write(struct download *d, const json_t *row)
@@ -106,11 +104,10 @@ static void messages_write(void *download)
 static void mailbox_write(void *download)
 {
     struct download *d = download;
-    struct buf path = {0};
+    AUTO_BUF path = {};
     zip_directory_path(json_get_slice(d->mailbox, "name"), &path);
     zip_entry_begin(&d->zip, buf_slice(&path), clock_wall_ms(), &d->out);
     file_end(d);
-    buf_close(&path);
 }
 
 static void page_write(void *download)

@@ -46,13 +46,12 @@ static json_t *script_describe(json_t *last_chunk, struct slice stored)
 
 void bulk_sieve_read(struct api_coroutine *co)
 {
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
 
     if (script_read(co, &stored))
         api_error_respond(co);
     else
         api_respond(co->request, 200, script_describe(co->data, buf_slice(&stored)));
-    buf_close(&stored);
 }
 
 /* ---- writing ---- */
@@ -82,14 +81,13 @@ static int script_write(struct api_coroutine *co, struct slice text)
 /* The store has no conditional write for scripts, so a change between this comparison and the write goes unnoticed. */
 static int expected_compare(struct api_coroutine *co, const json_t *expected)
 {
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
     int rc = script_read(co, &stored);
 
     if (rc == ERR_NOTFOUND)
         rc = co->error.code = ERR_CONFLICT;
     else if (rc == 0 && !json_equal(frame_own(&co->frame, admin_text(buf_slice(&stored))), expected))
         rc = api_error_set(co, ERR_CONFLICT, "the script has changed since it was read", CHANGED_HINT);
-    buf_close(&stored);
     return rc;
 }
 
@@ -113,7 +111,7 @@ static int wanted_take(json_t *args, struct buf *wanted, struct err_detail *e)
 void bulk_sieve_write(struct api_coroutine *co)
 {
     const json_t *expected = json_object_get(co->request->args, "expected");
-    struct buf wanted = {0};
+    AUTO_BUF wanted = {};
     struct err_detail why;
 
     int rc = wanted_take(co->request->args, &wanted, &why);
@@ -125,5 +123,4 @@ void bulk_sieve_write(struct api_coroutine *co)
         api_respond(co->request, 200, json_incref(co->data));
     else
         api_error_respond(co);
-    buf_close(&wanted);
 }

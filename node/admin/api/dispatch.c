@@ -18,12 +18,11 @@ static int json_decode(const struct api_target *t, struct slice body, json_t *ar
     int rc = body.n > 0 ? route_json_decode(body, args, e) : 0;
     if (rc || !t->endpoint || !t->endpoint->request_schema)
         return rc;
-    json_t *schema = route_schema_load(t->endpoint->request_schema);
+    json_auto_t *schema = route_schema_load(t->endpoint->request_schema);
     for (void *at = json_object_iter(args); at; at = json_object_iter_next(args, at))
         if (admin_path_has_parameter(t->path, json_object_iter_key(at)))
             json_object_set_new(json_object_get(schema, "properties"), json_object_iter_key(at), json_object());
     rc = route_args_check_members(schema, args, e);
-    json_decref(schema);
     return rc;
 }
 
@@ -33,12 +32,11 @@ static int query_decode(const struct api_target *t, struct slice query, json_t *
     int rc = route_form_decode(query, t->verb != NULL, args, e);
     if (rc || !t->endpoint || !t->endpoint->request_schema)
         return rc;
-    json_t *schema = route_schema_load(t->endpoint->request_schema);
+    json_auto_t *schema = route_schema_load(t->endpoint->request_schema);
     bool is_closed = json_is_false(json_object_get(schema, "additionalProperties"));
     for (void *at = json_object_iter(args); is_closed && rc == 0 && at; at = json_object_iter_next(args, at))
         if (!json_object_get(json_object_get(schema, "properties"), json_object_iter_key(at)))
             rc = err_set(e, ERR_INVALID, "unknown parameter: %.64s", json_object_iter_key(at));
-    json_decref(schema);
     return rc;
 }
 
@@ -179,7 +177,7 @@ static void method_list(void *arg, const struct api_target *t)
 
 static void refuse_unknown(struct api_request *r)
 {
-    struct buf allow = {0};
+    AUTO_BUF allow = {};
     api_targets_each(&r->call->path, method_list, &allow);
     struct slice methods = buf_slice(&allow);
     if (methods.n > 0) {
@@ -189,7 +187,6 @@ static void refuse_unknown(struct api_request *r)
     } else {
         api_problem(r, 404, "no-such-route", API_USAGE_HINT, "the API has no such path");
     }
-    buf_close(&allow);
 }
 
 static void api_handle(void *arg, struct http_call *call)

@@ -11,17 +11,12 @@ struct stream {
     unsigned sent;
 };
 
-static void stream_closed(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
-
 static void stream_end(struct stream *s)
 {
     s->request->call->on_gone = NULL;
     http_call_stream_end(s->request->call);
     api_request_free(s->request);
-    uv_close((uv_handle_t *)&s->timer, stream_closed);
+    uv_close((uv_handle_t *)&s->timer, loop_free_data);
 }
 
 static void interval_over(uv_timer_t *timer)
@@ -46,8 +41,7 @@ static void health_events(struct api_request *r)
 {
     struct stream *s = mem_zalloc(sizeof *s);
     s->request = r;
-    uv_timer_init(&r->host->loop->uv, &s->timer);
-    s->timer.data = s;
+    loop_timer_init(&r->host->loop->uv, &s->timer, s);
     r->call->owner = s;
     r->call->on_gone = client_gone;
     http_call_stream_begin(r->call, 200, "text/event-stream");

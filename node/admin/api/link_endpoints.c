@@ -64,7 +64,7 @@ static void branding_show(struct api_request *r)
 
 static void branding_logo(struct api_request *r)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_view *v = view_open(r);
     if (!v)
         return;
@@ -80,7 +80,6 @@ static void branding_logo(struct api_request *r)
     } else {
         api_operation_failed(r, ERR_NOTFOUND, "there is no logo for this domain", NULL);
     }
-    arena_close(&arena);
 }
 
 #define DOMAIN_PARAMETER "'domain':{'type':'string','description':'By default, the domain of the Host header'}"

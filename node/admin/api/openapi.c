@@ -7,7 +7,6 @@
 #include "protocol/admin/route_schema.h"
 
 #include <pthread.h>
-#include <stdlib.h>
 
 static const char skeleton[] =
     "{'openapi':'3.1.0',"
@@ -190,7 +189,7 @@ static char *document; /* made once, and kept */
 
 static void document_write(void)
 {
-    json_t *root = checked(route_schema_load(skeleton));
+    json_auto_t *root = checked(route_schema_load(skeleton));
     json_t *schemas = json_object_get(json_object_get(root, "components"), "schemas");
     json_object_set_new(schemas, "Problem",
                         checked(route_schema_parse("{type, title, status:int, detail, code, hint?}")));
@@ -198,7 +197,6 @@ static void document_write(void)
     json_object_set_new(schemas, "Events", checked(route_schema_load(events_schema)));
     api_targets_each(NULL, operation_add, json_object_get(root, "paths"));
     document = json_dumps(root, JSON_COMPACT);
-    json_decref(root);
 }
 
 const char *api_openapi_document(void)

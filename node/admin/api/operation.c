@@ -11,18 +11,13 @@ struct operation {
     uv_timer_t grace;
 };
 
-static void operation_closed(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
-
 /* Returns the request, which is still to be ended. */
 static struct api_request *operation_close(struct admin_client *client)
 {
     struct operation *o = container_of(client, struct operation, client);
     admin_client_close(client);
     o->request->call->on_gone = NULL;
-    uv_close((uv_handle_t *)&o->grace, operation_closed);
+    uv_close((uv_handle_t *)&o->grace, loop_free_data);
     return o->request;
 }
 
@@ -77,8 +72,7 @@ void api_operation_run(struct api_request *r)
     o->client.transport = &transport;
     o->client.address = r->call->client;
     o->request = r;
-    uv_timer_init(&r->host->loop->uv, &o->grace);
-    o->grace.data = o;
+    loop_timer_init(&r->host->loop->uv, &o->grace, o);
     r->call->owner = o;
     r->call->on_gone = client_gone;
     api_events_begin(r);

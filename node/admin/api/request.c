@@ -1,6 +1,7 @@
 /* The life of an API request: the limits on requests in progress, and the ways to end one. */
 #include "node/admin/api/request.h"
 
+#include "base/format.h"
 #include "base/url_password.h"
 #include "base/hash.h"
 #include "base/json.h"
@@ -8,8 +9,6 @@
 #include "protocol/admin/result.h"
 #include "protocol/http/response.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 /* Requests in progress. The classes have separate totals, so that none can lock out another: a flood of logins, which are
@@ -75,8 +74,7 @@ bool api_request_admit(struct api_request *r, bool authenticated)
     unsigned of_class = 0, of_client = 0;
     list_remove(&x->link);
     x->authenticated = authenticated;
-    LIST_EACH(it, next, &in_progress) {
-        const struct api_exchange *other = container_of(it, struct api_exchange, link);
+    LIST_EACH_OF(const struct api_exchange, other, &in_progress, link) {
         if (class_of(other) != class_of(x))
             continue;
         of_class++;
@@ -149,19 +147,14 @@ void api_respond(struct api_request *r, int status, json_t *data)
 
 static json_t *problem_text(const char *text)
 {
-    struct buf hidden = {0};
-    json_t *value = admin_text(url_passwords_hide(slice_str(text), &hidden));
-    buf_close(&hidden);
-    return value;
+    AUTO_BUF hidden = {};
+    return admin_text(url_passwords_hide(slice_str(text), &hidden));
 }
 
 void api_problem(struct api_request *r, int status, const char *code, const char *hint, const char *format, ...)
 {
     char detail[1024];
-    va_list ap;
-    va_start(ap, format);
-    vsnprintf(detail, sizeof detail, format, ap);
-    va_end(ap);
+    FORMAT_ARGUMENTS(detail, format);
     /* With the type "about:blank", the title is the status's phrase (RFC 9457 section 4.2.1). */
     json_t *problem =
         json_pack("{s:s, s:s, s:i, s:o, s:s, s:o*}", "type", "about:blank", "title", http_reason(status), "status",

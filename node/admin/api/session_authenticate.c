@@ -1,7 +1,5 @@
 /* Authentication of API requests by bearer token (RFC 6750) or cookie (RFC 6265), and their protection against cross-site request
  * forgery. Main thread. */
-#include "base/base64.h"
-#include "base/mem.h"
 #include "node/identity/access/credentials.h"
 #include "node/identity/auth/second_factor.h"
 #include "node/frontend/http/cookie.h"
@@ -27,10 +25,7 @@ static bool bearer_read(const struct http_call *call, struct slice *token_r)
 /* b64token (RFC 6750 2.1) */
 static bool token_is_well_formed(struct slice token)
 {
-    for (size_t i = 0; i < token.n; i++)
-        if (base64_value(token.p[i]) < 0 && slice_find(SLICE_LITERAL("-._~="), token.p[i]) == 5)
-            return false;
-    return token.n > 0 && token.n <= TOKEN_MAX;
+    return token.n > 0 && token.n <= TOKEN_MAX && slice_is_alnum(token, "+/-._~=");
 }
 
 static bool only_reads(const struct http_call *call)
@@ -116,12 +111,10 @@ static int64_t now_ms(const struct api_request *r)
 
 uint64_t session_login_find(const struct api_request *r, struct web_login *login_r)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
         return 0;
-    uint64_t account = cookie_login_find(r->call, v, now_ms(r), login_r);
-    store_view_close(&v);
-    return account;
+    return cookie_login_find(r->call, v, now_ms(r), login_r);
 }
 
 /* A browser sends its cookie to all ports of a host, so both the port of the login and the present one must allow a role. */
@@ -156,7 +149,7 @@ static void login_touch(struct api_request *r, const struct web_login *login)
 
 static int principal_read(const struct api_request *r, struct principal *p_r, struct web_login *login_r)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     struct slice token;
     int rc = 0;
     if (!admin_is_member(r->host) || store_view_open(r->host->services->store, &v) != 0)
@@ -167,7 +160,6 @@ static int principal_read(const struct api_request *r, struct principal *p_r, st
         uint64_t account = cookie_login_find(r->call, v, now_ms(r), login_r);
         rc = account ? session_principal(r, v, account, login_r, p_r) : ERR_DENIED;
     }
-    store_view_close(&v);
     return rc == 0 ? 0 : ERR_DENIED;
 }
 

@@ -53,8 +53,8 @@ struct oidc_flow {
 static void attempt_set(struct api_request *r, const struct attempt *a)
 {
     struct buf plain = {0};
-    struct buf sealed = {0};
-    struct buf text = {0};
+    AUTO_BUF sealed = {};
+    AUTO_BUF text = {};
     buf_put_bytes(&plain, slice_str(a->state));
     buf_put_bytes(&plain, slice_str(a->nonce));
     buf_put_bytes(&plain, slice_str(a->verifier));
@@ -68,19 +68,16 @@ static void attempt_set(struct api_request *r, const struct attempt *a)
     http_call_add_header(r->call, "Set-Cookie", ATTEMPT_COOKIE "=%.*s; Max-Age=%d" ATTEMPT_COOKIE_ATTRIBUTES,
                          (int)buf_len(&text), (const char *)buf_slice(&text).p, ATTEMPT_LIFETIME_S);
     buf_wipe(&plain);
-    buf_close(&sealed);
-    buf_close(&text);
 }
 
 static void text_read(struct reader *in, char *out, size_t size)
 {
-    struct slice text = read_bytes(in, size - 1);
-    snprintf(out, size, "%.*s", (int)text.n, text.n ? (const char *)text.p : "");
+    slice_copy(out, size, read_bytes(in, size - 1));
 }
 
 static bool attempt_get(const struct api_request *r, struct attempt *a)
 {
-    struct buf sealed = {0};
+    AUTO_BUF sealed = {};
     struct buf plain = {0};
     int rc = base64url_decode(session_cookie_value(r->call, ATTEMPT_COOKIE), ATTEMPT_BYTES_MAX, &sealed);
     if (rc == 0)
@@ -95,7 +92,6 @@ static bool attempt_get(const struct api_request *r, struct attempt *a)
     a->account = read_u64(&in);
     a->login = read_u64(&in);
     buf_wipe(&plain);
-    buf_close(&sealed);
     return !in.failed;
 }
 
@@ -195,7 +191,7 @@ static void random_text(char out[RANDOM_TEXT_SIZE])
 /* Whether the user exists makes no difference here. */
 static int domain_find(struct oidc_flow *f)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     struct store_account account;
     int rc = store_view_open(f->request->host->services->store, &v);
     if (rc != 0)
@@ -204,7 +200,6 @@ static int domain_find(struct oidc_flow *f)
     const char *at = strrchr(f->address, '@');
     struct slice domain = store_domain_primary(v, slice_str(at ? at + 1 : ""));
     snprintf(f->attempt.domain, sizeof f->attempt.domain, "%.*s", (int)domain.n, (const char *)domain.p);
-    store_view_close(&v);
     return 0;
 }
 

@@ -11,13 +11,11 @@
 
 static bool uses_directory(const struct api_request *r, uint64_t account)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     struct store_account a;
     if (store_view_open(r->host->services->store, &v) != 0)
         return false;
-    bool external = store_account_get(v, account, &a) == 0 && account_uses_directory(v, &a, NULL);
-    store_view_close(&v);
-    return external;
+    return store_account_get(v, account, &a) == 0 && account_uses_directory(v, &a, NULL);
 }
 
 static void directory_refuse(struct api_request *r)

@@ -1,6 +1,7 @@
 /* mailctl apply, user import and export. What a file declares comes in pieces over one connection, which keeps it until it is done. */
 #include "node/admin/bulk/apply.h"
 
+#include "base/utf8.h"
 #include "node/admin/accounts/rooms.h"
 #include "node/admin/bulk/apply_import.h"
 #include "node/admin/bulk/apply_record.h"
@@ -40,9 +41,7 @@ static struct slice piece_next(const struct apply *a)
     while (piece.n < rest.n && piece.n > 0 && piece.p[piece.n - 1] != '\n')
         piece.n--;
     if (piece.n == 0) /* a longer line, such as a script, is split between characters */
-        piece = slice_first(rest, PIECE_MAX);
-    while (piece.n < rest.n && (rest.p[piece.n] & 0xc0) == 0x80)
-        piece.n--;
+        piece = utf8_cut(rest, PIECE_MAX);
     return piece;
 }
 
@@ -147,7 +146,7 @@ static void removal_add(struct buf *b, size_t n, const char *one, const char *ma
 /* What is asked before anything is removed, or may go by and by; null: nothing is. */
 static json_t *question(const struct apply *a)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     char users[64];
     snprintf(users, sizeof users, "with %llu messages", (unsigned long long)a->gone_messages);
     size_t gone = a->changes[APPLY_USER_REMOVE].n;
@@ -170,9 +169,7 @@ static json_t *question(const struct apply *a)
     if (a->changes[APPLY_DOMAIN_REMOVE].n + a->changes[APPLY_DOMAIN_ALIAS_REMOVE].n ||
         json_object_get(a->pruned, "script"))
         buf_append_str(&b, " This deletes scripts or DKIM keys. That cannot be undone.");
-    json_t *text = buf_len(&b) ? json_stringn((const char *)buf_slice(&b).p, buf_len(&b)) : json_null();
-    buf_close(&b);
-    return text;
+    return buf_len(&b) ? json_stringn((const char *)buf_slice(&b).p, buf_len(&b)) : json_null();
 }
 
 /* For the results of the plan and of the run. */

@@ -97,8 +97,8 @@ struct field_plan {
 static bool wanted_add(struct field_plan *p, const char *entry, const json_t *given)
 {
     const struct attribute_field *f = p->field;
-    struct buf name = {0};
-    struct buf value = {0};
+    AUTO_BUF name = {};
+    AUTO_BUF value = {};
     buf_append_str(&name, f->attribute);
     const char *expected = entry ? f->entry_read(entry, &name) : NULL;
     if (!f->value_read)
@@ -114,8 +114,6 @@ static bool wanted_add(struct field_plan *p, const char *entry, const json_t *gi
     else if (buf_len(&value))
         json_object_set_new_nocheck(p->wanted, (const char *)buf_slice(&name).p,
                                     json_stringn_nocheck((const char *)buf_slice(&value).p, buf_len(&value)));
-    buf_close(&name);
-    buf_close(&value);
     return !expected;
 }
 
@@ -263,19 +261,18 @@ static void edit_describe(const struct attribute_field *f, const struct edit *e,
         buf_append_str(out, " changed");
     if (e->value.n == 0 || !f->value_read || f->secret)
         return;
-    json_t *value = value_json(f, e->value);
+    json_auto_t *value = value_json(f, e->value);
     char *text = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
     buf_append_byte(out, f->entry_read ? '=' : ' ');
     admin_text_append(out, slice_first(text ? slice_str(text) : json_slice(value), VALUE_SHOWN));
     free(text);
-    json_decref(value);
 }
 
 static void chunk_add(struct field_plan *p, const struct edit *edits, size_t n)
 {
     struct arena *arena = &p->a->arena;
     struct chunk *chunk = arena_alloc(arena, sizeof *chunk);
-    struct buf text = {0};
+    AUTO_BUF text = {};
     *chunk = (struct chunk){kinds[p->item->kind].scope, p->field->notify,
                             (const struct edit *)arena_copy(arena, slice_make(edits, n * sizeof *edits)).p, n};
     buf_append_str(&text, p->field->name);
@@ -296,7 +293,6 @@ static void chunk_add(struct field_plan *p, const struct edit *edits, size_t n)
     else
         apply_heading_add(p->a, false, p->item->kind, change.subject);
     apply_change_add(p->a, &change, " %s", change.detail);
-    buf_close(&text);
 }
 
 static void chunks_add(struct field_plan *p)
@@ -383,12 +379,11 @@ struct listing {
 static bool entry_write(void *arg, struct slice name, struct slice value)
 {
     const struct listing *l = arg;
-    json_t *entry = admin_text(slice_from(name, strlen(l->field->attribute)));
+    json_auto_t *entry = admin_text(slice_from(name, strlen(l->field->attribute)));
     if (l->field->value_read)
         json_object_set_new(l->entries, json_string_value(entry), value_json(l->field, value));
     else
         json_array_append(l->entries, entry);
-    json_decref(entry);
     return true;
 }
 

@@ -1,5 +1,6 @@
 /* Checks of what an accounts file brings into the state as text: names, passwords and password hashes. Any thread. */
 #include "base/escape.h"
+#include "base/format.h"
 #include "node/admin/bulk/apply.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/common/text_check.h"
@@ -10,8 +11,6 @@
 #include "store/domains.h"
 #include "store/revocations.h"
 #include "store/subaddress.h"
-
-#include <stdio.h>
 
 bool apply_names_check(struct apply *a, struct store_view *v, const struct apply_item *i)
 {
@@ -70,12 +69,9 @@ bool apply_password_check(struct apply *a, struct apply_item *i, unsigned length
 bool apply_withhold(struct apply *a, const char *subject, const char *command, const char *format, ...)
 {
     char what[512];
-    va_list ap;
     if (a->restores_access)
         return false;
-    va_start(ap, format);
-    (void)vsnprintf(what, sizeof what, format, ap);
-    va_end(ap);
+    FORMAT_ARGUMENTS(what, format);
     buf_printf(&a->shown, "! withheld from %s: ", subject);
     escape_text(slice_str(what), ESCAPE_LINE, &a->shown);
     buf_printf(&a->shown, "; use mailctl %s\n", command);

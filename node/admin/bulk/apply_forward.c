@@ -21,7 +21,7 @@ static Merlion__Command *set_command(const struct apply_change *change, struct s
 /* change: with the subject, and the line or `pruned`. */
 static void change_add(struct apply *a, struct apply_change change, const struct store_forward *wanted, bool exists)
 {
-    struct buf joined = {0};
+    AUTO_BUF joined = {};
 
     forward_describe(wanted, &joined);
     if (wanted->by_user)
@@ -34,7 +34,6 @@ static void change_add(struct apply *a, struct apply_change change, const struct
         apply_change_add(a, &change, "%c forward %s: %s", exists ? '~' : '+', change.subject, change.detail);
     else
         apply_change_add(a, &change, "- forward %s", change.subject);
-    buf_close(&joined);
 }
 
 /* A target that the forward has already may have been removed long ago, which is no reason to refuse the file. */
@@ -63,7 +62,7 @@ static unsigned redirects_max(const struct apply *a, struct store_view *v)
 static struct slice targets_filter(struct apply *a, struct store_view *v, const char *address, struct slice wanted,
                                    struct slice is)
 {
-    struct buf kept = {};
+    AUTO_BUF kept = {};
     const size_t before = a->withheld;
     for (struct slice rest = wanted; rest.n > 0;) {
         const struct slice target = split_next(&rest, 0);
@@ -77,7 +76,6 @@ static struct slice targets_filter(struct apply *a, struct store_view *v, const 
         buf_append_slice(&kept, target);
     }
     const struct slice left = slice_make(arena_str(&a->arena, buf_slice(&kept)), buf_len(&kept));
-    buf_close(&kept);
     return a->withheld == before ? wanted : left.n > 0 ? left : is;
 }
 

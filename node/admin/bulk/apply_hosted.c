@@ -35,11 +35,9 @@ const char *hosted_size_read(const json_t *given, struct buf *out)
 
 json_t *hosted_size_write(struct slice stored)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     size_write(domain_number_parse(stored), &text);
-    json_t *value = admin_text(buf_slice(&text));
-    buf_close(&text);
-    return value;
+    return admin_text(buf_slice(&text));
 }
 
 const char *hosted_max_users_read(const json_t *given, struct buf *out)
@@ -80,11 +78,9 @@ static uint64_t limit_planned(const struct apply *a, struct store_view *v, struc
     const json_t *given = item ? json_object_get(item->attributes, field) : NULL;
     if (!given)
         return store_domain_number(v, domain, attribute);
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
     (void)hosted_size_read(given, &stored);
-    uint64_t n = domain_number_parse(buf_slice(&stored));
-    buf_close(&stored);
-    return n;
+    return domain_number_parse(buf_slice(&stored));
 }
 
 uint64_t apply_default_quota(const struct apply *a, struct store_view *v, const char *address)
@@ -102,7 +98,7 @@ static uint64_t users_stored(struct store_view *v, struct slice domain)
 void apply_user_limits_check(struct apply *a, struct store_view *v)
 {
     const struct apply_list *added = &a->changes[APPLY_USER_ADD];
-    json_t *counts = json_object(); /* users by domain, with the new ones so far; -1: reported */
+    json_auto_t *counts = json_object(); /* users by domain, with the new ones so far; -1: reported */
     for (size_t n = 0; n < added->n; n++) {
         const struct apply_item *user = added->at[n];
         struct slice domain = domain_part(slice_str(user->name));
@@ -118,5 +114,4 @@ void apply_user_limits_check(struct apply *a, struct store_view *v)
                         "%s: the domain allows at most %" PRIu64 " users: raise \"max_users\", or remove users first",
                         user->name, max);
     }
-    json_decref(counts);
 }

@@ -1,4 +1,5 @@
 /* Lines of a declaration into items: JSON, names in the state's form, values that make sense by themselves. */
+#include "base/json.h"
 #include "base/split.h"
 #include "node/admin/bulk/apply_attributes.h"
 #include "base/domain_part.h"
@@ -302,10 +303,7 @@ static bool complete(struct apply *a, const struct apply_item *i, const json_t *
 
 static bool fields_take(struct apply *a, struct apply_item *i, json_t *root)
 {
-    const char *name;
-    json_t *value;
-    json_object_foreach(root, name, value)
-    {
+    JSON_EACH_MEMBER(name, value, root) {
         if (strcmp(name, apply_kind_names[i->kind]) != 0 && !field_take(a, i, name, value))
             return false;
     }
@@ -393,7 +391,7 @@ static void line_take(struct apply *a, unsigned line, struct slice text)
     json_error_t e;
     if (text.n == 0 || text.p[0] == '#')
         return;
-    json_t *root = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &e);
+    json_auto_t *root = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &e);
     if (json_is_object(root))
         object_take(a, line, root);
     else if (root)
@@ -401,7 +399,6 @@ static void line_take(struct apply *a, unsigned line, struct slice text)
                     "each line must be a JSON object, such as {\"user\": \"ann@example.org\", \"quota\": \"10G\"}");
     else
         apply_wrong(a, line, "column %d: %s", e.column, e.text);
-    json_decref(root);
 }
 
 void apply_read(struct apply *a)

@@ -154,7 +154,7 @@ static void command_submit(struct change *c, const Merlion__Command *command)
 static bool typed_propose(struct change *c)
 {
     const struct apply_change *change = c->item->change;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_view *v;
     int rc = store_view_open(c->run->call->host->services->store, &v);
     if (rc != 0) {
@@ -168,7 +168,6 @@ static bool typed_propose(struct change *c)
     else
         apply_wrong(c->run->a, change->line, "%s does not exist", change->subject);
     store_view_close(&v);
-    arena_close(&arena);
     return built;
 }
 

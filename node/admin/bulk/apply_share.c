@@ -1,4 +1,5 @@
 /* Shared mailboxes in a declaration: a line an account, with all its members and what each may. */
+#include "base/json.h"
 #include "base/split.h"
 #include "node/admin/accounts/share.h"
 #include "node/admin/bulk/apply_type.h"
@@ -35,14 +36,11 @@ const char *apply_members_take(struct apply *a, struct apply_item *i, const json
 {
     static const char wanted[] =
         "{\"ADDRESS\": \"RIGHTS\", …}, where RIGHTS is all or read, optionally followed by send-as and common-seen";
-    const char *address;
-    json_t *words;
     size_t n = json_object_size(value);
     if (!json_is_object(value) || n > MEMBERS_MAX)
         return wanted;
     i->members = arena_alloc(&a->arena, (n + 1) * sizeof *i->members);
-    json_object_foreach((json_t *)(uintptr_t)value, address, words)
-    {
+    JSON_EACH_MEMBER(address, words, (json_t *)(uintptr_t)value) {
         char text[ADDRESS_TEXT_MAX];
         struct slice form;
         struct apply_member *m = &i->members[i->member_n++];

@@ -29,7 +29,7 @@ static const char *json_type_phrase(json_type type)
 
 static bool field_is_known(struct apply *a, const struct apply_line *line, const char *name)
 {
-    struct buf known = {0};
+    AUTO_BUF known = {};
     bool found = strcmp(name, line->type->key) == 0;
 
     for (const struct apply_field *f = line->type->fields; f->name; f++)
@@ -41,7 +41,6 @@ static bool field_is_known(struct apply *a, const struct apply_line *line, const
     buf_append_byte(&known, '\0');
     apply_wrong(a, line->number, "%s: unknown %s field \"%s\"; valid fields: %s", line->name, line->type->key, name,
                 (const char *)buf_slice(&known).p);
-    buf_close(&known);
     return false;
 }
 
@@ -147,22 +146,20 @@ static json_t *declaration_key(const char *what, struct slice subject)
 
 bool apply_line_declare(struct apply *a, const struct apply_line *line, const char *what, const char *subject)
 {
-    json_t *key = declaration_key(what, slice_str(subject));
+    json_auto_t *key = declaration_key(what, slice_str(subject));
     json_int_t earlier = json_get_int(a->declared, json_string_value(key));
 
     if (earlier)
         apply_wrong(a, line->number, "%s is already declared on line %u", json_string_value(key), (unsigned)earlier);
     else
         json_object_set_new(a->declared, json_string_value(key), json_integer(line->number));
-    json_decref(key);
     return !earlier;
 }
 
 bool apply_is_declared(const struct apply *a, const char *what, struct slice subject)
 {
-    json_t *key = declaration_key(what, subject);
+    json_auto_t *key = declaration_key(what, subject);
     bool declared = json_object_get(a->declared, json_string_value(key)) != NULL;
-    json_decref(key);
     return declared;
 }
 

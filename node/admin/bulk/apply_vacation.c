@@ -34,7 +34,7 @@ static void vacation_plan(struct apply *a, struct store_view *v, const struct ap
     struct named_owner user;
     struct store_sieve s;
     struct err_detail e;
-    struct buf period = {0};
+    AUTO_BUF period = {};
 
     if (!address || !apply_line_declare(a, line, "the vacation reply", address))
         return;
@@ -67,7 +67,6 @@ static void vacation_plan(struct apply *a, struct store_view *v, const struct ap
                      : exists            ? '~'
                                          : '+',
                      address, (const char *)buf_slice(&period).p);
-    buf_close(&period);
 }
 
 static bool owner_write(void *arg, const struct store_sieve *s)

@@ -48,8 +48,8 @@ static Merlion__Command *set_command(const struct apply_change *change, struct s
 static void change_add(struct apply *a, struct apply_change change, const struct grant *g, bool exists)
 {
     struct wanted_role *w = arena_alloc(&a->arena, sizeof *w);
-    struct buf names = {0};
-    struct buf detail = {0};
+    AUTO_BUF names = {};
+    AUTO_BUF detail = {};
     change.verb = g ? "role grant" : "role revoke";
     change.command = set_command;
     change.data = w;
@@ -70,8 +70,6 @@ static void change_add(struct apply *a, struct apply_change change, const struct
     buf_append_slice(&detail, w->names);
     change.detail = arena_str(&a->arena, buf_slice(&detail));
     apply_change_add(a, &change, "%c role %s: %s", exists ? '~' : '+', change.subject, change.detail);
-    buf_close(&names);
-    buf_close(&detail);
 }
 
 /* False: the error is recorded. */

@@ -102,7 +102,7 @@ static void renew_propose(struct admin_call *c, const struct certificates_wish *
     COMMAND(Settings, settings, SETTINGS);
     Merlion__Setting all[MOST], *list[MOST];
     char settings[MOST][CERTIFICATE_SETTING_MAX];
-    struct buf now = {0};
+    AUTO_BUF now = {};
     unsigned n = 0;
     const struct certificate_trouble none = {0};
     certificate_trouble_write(w, &none, &now);
@@ -128,7 +128,6 @@ static void renew_propose(struct admin_call *c, const struct certificates_wish *
     op.set = list;
     c->after = rekey ? tlsa_warn : NULL;
     admin_propose(c, &command, "names", NULL);
-    buf_close(&now);
 }
 
 static void certificate_renew(struct admin_call *c)

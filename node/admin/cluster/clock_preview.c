@@ -27,11 +27,10 @@ static void leaver_add(struct preview *p, const struct store_account *a, const v
 {
     static const struct effect e = {"leaver-deleted", "Leavers are removed with their mail", "user", "users"};
     const struct times *t = arg;
-    json_t *record = leaver_record_get(p->view, a->id);
+    json_auto_t *record = leaver_record_get(p->view, a->id);
     const int64_t delete_ms = record ? json_get_int(record, "delete_ms") : 0;
     if (delete_ms && delete_ms <= t->clocks_ms && !leaver_deletion_obstacle(p->view, a, record))
         preview_add(p, &e, a->address, 0, 0);
-    json_decref(record);
 }
 
 static bool queued_add(void *arg, const struct store_queue_item *i)

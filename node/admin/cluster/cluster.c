@@ -69,12 +69,11 @@ static void init_done(struct admin_call *c)
     }
     const struct setting *srs = setting_find("queue.srs");
     struct setting_command set;
-    struct buf value = {0};
+    AUTO_BUF value = {};
     setting_keep(c->host->services->replication, srs, SLICE_LITERAL(SRS_SETTING_AUTO), &value);
     setting_command(&set, srs->name, buf_slice(&value));
     c->after = init_answer;
     admin_propose(c, &set.command, "name", NULL);
-    buf_close(&value);
 }
 
 static void cluster_init(struct admin_call *c)
@@ -192,8 +191,7 @@ static void key_await(struct admin_call *c)
     } else if (admin_is_member(c->host) && c->tries++ < KEY_POLLS_MAX) {
         admin_later(c, KEY_POLL_MS, key_await);
     } else {
-        json_decref(c->answer);
-        c->answer = NULL;
+        json_decref(PTR_TAKE(c->answer));
         admin_fail(
             c, ERR_TIMEOUT, "see mailctl status and the leader's log, then run: mailctl cluster renew",
             "%sthe nodes are renewing their certificates, but new secrets would still be encrypted with the old key",

@@ -22,20 +22,17 @@ static void crash_list(struct admin_call *c)
 static json_t *message_id_json(struct store *store, const json_t *row)
 {
     const struct body_hash hash = crash_record_context(row).message.hash;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content content;
     struct slice summary, id = SLICE_LITERAL("");
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     if (store_view_open(store, &v))
         return json_string("");
     if (store_content_get(v, &hash, &content) == 0 && store_summary(v, content.email_id, &summary) == 0) {
         CRASH_MESSAGE(.content = content.email_id, .hash = hash);
         id = mime_summary_message_id(mime_summary_guarded(&arena, summary, content.size));
     }
-    json_t *text = id.n ? admin_text(id) : json_string("");
-    arena_close(&arena);
-    store_view_close(&v);
-    return text;
+    return id.n ? admin_text(id) : json_string("");
 }
 
 static void crash_show(struct admin_call *c)

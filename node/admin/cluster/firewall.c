@@ -1,5 +1,4 @@
 /* What a firewall must know about this node. mailctl makes the rules of it (ctl/firewall.h). Main loop. */
-#include "base/json.h"
 #include "io/resolver.h"
 #include "node/admin/admin.h"
 #include "node/pairing/record.h"

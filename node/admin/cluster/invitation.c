@@ -26,7 +26,7 @@ static void command_write(const struct member_request *m, struct buf *out)
 
 void invitation_describe(struct admin_call *c, const struct member_request *m, json_t *data)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     const char *zone = c->host->config->zone;
     join_token_name(c->host->services->replication, m->token, &text);
     json_object_set_new(data, "token", admin_text(buf_slice(&text)));
@@ -38,5 +38,4 @@ void invitation_describe(struct admin_call *c, const struct member_request *m, j
     if (zone && zone[0])
         admin_note(data, json_string("Add --zone with the name of its data center."));
     admin_note(data, json_string("Without merlion-setup, start maild there and run mailctl cluster join."));
-    buf_close(&text);
 }

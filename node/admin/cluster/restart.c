@@ -50,8 +50,7 @@ static void answer(struct admin_call *c, json_t *run)
 {
     const json_t *rows = json_object_get(run, "nodes");
     const char *error = json_get_string(run, "error");
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        json_t *row = json_array_get(rows, i);
+    JSON_EACH(row, rows) {
         json_object_del(row, "id");
         json_object_del(row, "boot");
         if (!disruption_is_running(run) && json_member_is(row, "state", "restarting"))

@@ -1,6 +1,7 @@
 /* mailctl settings add and remove: single entries of a setting that is a list. Main loop. */
 #include "node/admin/cluster/setting_entries.h"
 
+#include "base/json.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/list_edit.h"
 #include "node/admin/common/text_check.h"
@@ -70,11 +71,6 @@ void setting_entries_show(struct store_view *v, const struct setting *known, jso
 
 /* ---- the commands ---- */
 
-static struct slice text_at(const json_t *entries, size_t i)
-{
-    return slice_str(json_string_value(json_array_get(entries, i)));
-}
-
 /* By the first word, or by the whole entry. */
 static bool entry_matches(struct slice entry, struct slice given, bool by_first_word)
 {
@@ -84,7 +80,7 @@ static bool entry_matches(struct slice entry, struct slice given, bool by_first_
 static void entries_put(json_t *entries, enum shape shape, json_t *given)
 {
     for (size_t i = 0; i < json_array_size(entries); i++)
-        if (entry_matches(text_at(entries, i), slice_str(json_string_value(given)), shape != REPEATED_LINES)) {
+        if (entry_matches(json_slice_at(entries, i), slice_str(json_string_value(given)), shape != REPEATED_LINES)) {
             json_array_set(entries, i, given);
             return;
         }
@@ -96,7 +92,8 @@ static bool entries_drop(json_t *entries, enum shape shape, struct slice given)
 {
     size_t before = json_array_size(entries);
     for (size_t i = before; i-- > 0;)
-        if (entry_matches(text_at(entries, i), given, shape != REPEATED_LINES || slice_find(given, ' ') == given.n))
+        if (entry_matches(json_slice_at(entries, i), given,
+                          shape != REPEATED_LINES || slice_find(given, ' ') == given.n))
             json_array_remove(entries, i);
     return json_array_size(entries) < before;
 }
@@ -115,7 +112,7 @@ static int entries_change(struct edit *e, json_t *entries, const json_t *given)
     if (json_array_size(given) == 0)
         return err_set(&e->why, ERR_INVALID, "specify an entry");
     for (size_t i = 0; i < json_array_size(given); i++) {
-        struct slice entry = text_at(given, i);
+        struct slice entry = json_slice_at(given, i);
         struct slice first = slice_first(entry, slice_find(entry, ' '));
         if (e->adds)
             entries_put(entries, e->list->shape, json_array_get(given, i));
@@ -129,7 +126,7 @@ static int entries_change(struct edit *e, json_t *entries, const json_t *given)
     for (size_t i = 0; i < json_array_size(entries); i++) {
         if (i > 0)
             buf_append_byte(&e->after, e->list->shape >= LINES ? '\n' : ' ');
-        buf_append_slice(&e->after, text_at(entries, i));
+        buf_append_slice(&e->after, json_slice_at(entries, i));
     }
     if (json_array_size(entries) == 0)
         buf_append_str(&e->after, e->list->emptied);

@@ -13,8 +13,6 @@
 #include "node/transfer/backup/records.h"
 #include "replication/health.h"
 
-#include <stdio.h>
-
 constexpr int64_t ASK_MS = 1000;
 
 /* Null for a node that does not scrub, or did not answer. */

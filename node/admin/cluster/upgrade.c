@@ -81,8 +81,7 @@ static void raise_to(struct admin_call *c, uint32_t format)
 
 static void emailids_kept(struct admin_call *c)
 {
-    json_decref(c->answer);
-    c->answer = NULL;
+    json_decref(PTR_TAKE(c->answer));
     c->finish = NULL;
     raise_to(c, upgrade_look(&c->status).last->format);
 }
@@ -104,8 +103,7 @@ static void emailids_keep(struct admin_call *c)
 
 static void trusted_narrowed(struct admin_call *c)
 {
-    json_decref(c->answer);
-    c->answer = NULL;
+    json_decref(PTR_TAKE(c->answer));
     c->finish = NULL;
     finalize_again(c);
 }
@@ -116,7 +114,7 @@ static bool trusted_narrow(struct admin_call *c)
     const char *name = setting_name(SETTING_CHECK_TRUSTED);
     struct store_view *v = admin_view_if_possible(c);
     struct slice stored;
-    struct buf narrowed = {};
+    AUTO_BUF narrowed = {};
     struct setting_command set;
     const bool changes =
         v && store_setting_get(v, slice_str(name), &stored) == 0 && trusted_networks_narrow(stored, &narrowed);
@@ -125,7 +123,6 @@ static bool trusted_narrow(struct admin_call *c)
         c->finish = trusted_narrowed;
         admin_propose(c, &set.command, "format", "see: mailctl upgrade");
     }
-    buf_close(&narrowed);
     return changes;
 }
 

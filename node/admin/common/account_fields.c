@@ -14,11 +14,7 @@ bool admin_messages_parse(const char *text, uint64_t *n_r)
 
 bool admin_targets_have(struct slice list, struct slice address)
 {
-    while (list.n > 0) {
-        if (slice_ieq(split_next(&list, 0), address))
-            return true;
-    }
-    return false;
+    return split_ihas(list, 0, address);
 }
 
 const char *display_name_field_read(const json_t *given, struct buf *out)

@@ -3,8 +3,6 @@
 #include "node/core/runtime/address.h"
 #include "store/command.pb-c.h"
 
-#include <stdio.h>
-
 static const char *addresses_text(unsigned kinds)
 {
     if (!(kinds & SCOPE_ALIAS))
@@ -101,8 +99,7 @@ void admin_attribute_replace(struct admin_call *c, const struct admin_attribute_
 
 static void first_done(struct admin_call *c)
 {
-    json_decref(c->answer);
-    c->answer = NULL;
+    json_decref(PTR_TAKE(c->answer));
     c->finish = NULL;
     c->then(c);
 }

@@ -1,12 +1,12 @@
 #include "node/admin/common/commands.h"
 
+#include "store/binary.h"
 #include "store/revocations.h"
 #include "store/safe_defaults.h"
 
 Merlion__Command *command_new(struct arena *a, Merlion__Command__OpCase op)
 {
-    Merlion__Command *command = arena_alloc(a, sizeof *command);
-    merlion__command__init(command);
+    Merlion__Command *command = PROTO_NEW(a, Command, command);
     command->op_case = op;
     return command;
 }
@@ -21,8 +21,7 @@ char **command_list_of_one(struct arena *a, struct slice text)
 Merlion__Command *state_command(struct arena *a, struct slice address, enum account_state state)
 {
     Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_USER_SET);
-    Merlion__UserSet *op = command->user_set = arena_alloc(a, sizeof *op);
-    merlion__user_set__init(op);
+    Merlion__UserSet *op = command->user_set = PROTO_NEW(a, UserSet, user_set);
     op->address = arena_str(a, address);
     op->has_locked = true;
     op->locked = state != ACCOUNT_ACTIVE;
@@ -46,10 +45,8 @@ Merlion__Command *lock_command(struct arena *a, struct store_view *v, struct sli
 Merlion__Command *script_activate_command(struct arena *a, uint64_t account, const char *name)
 {
     Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_SCRIPT_ACTIVATE);
-    Merlion__ScriptActivate *op = command->script_activate = arena_alloc(a, sizeof *op);
-    merlion__script_activate__init(op);
-    op->owner = arena_alloc(a, sizeof *op->owner);
-    merlion__script_owner__init(op->owner);
+    Merlion__ScriptActivate *op = command->script_activate = PROTO_NEW(a, ScriptActivate, script_activate);
+    op->owner = PROTO_NEW(a, ScriptOwner, script_owner);
     op->owner->account = account;
     op->name = arena_str(a, slice_str(name));
     op->role = MERLION__SCRIPT_ROLE__SCRIPT_ACTIVE;
@@ -60,8 +57,7 @@ void user_add_attribute(struct arena *a, Merlion__UserAdd *op, const char *name,
 {
     if (value.n == 0)
         return;
-    Merlion__Attribute *attribute = op->attributes[op->n_attributes++] = arena_alloc(a, sizeof *attribute);
-    merlion__attribute__init(attribute);
+    Merlion__Attribute *attribute = op->attributes[op->n_attributes++] = PROTO_NEW(a, Attribute, attribute);
     attribute->name = (ProtobufCBinaryData){strlen(name), (uint8_t *)name};
     attribute->value = (ProtobufCBinaryData){value.n, (uint8_t *)value.p};
 }

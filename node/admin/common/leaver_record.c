@@ -64,16 +64,14 @@ static json_t *record_translate(struct translation t, json_t *record)
 json_t *leaver_record_get(struct store_view *v, uint64_t account)
 {
     struct slice stored = attribute_value(v, owner_account(account), LEAVER_ATTRIBUTE);
-    json_t *record = stored.n ? json_loadb((const char *)stored.p, stored.n, 0, NULL) : NULL;
+    json_t *record = json_parse(stored, 0);
     return record ? record_translate((struct translation){v, account, store_id_local}, record) : NULL;
 }
 
 char *leaver_record_text(struct store_view *v, uint64_t account, const json_t *record)
 {
-    json_t *stored = record_translate((struct translation){v, account, store_id_public}, json_deep_copy(record));
-    char *text = json_dumps(stored, JSON_COMPACT);
-    json_decref(stored);
-    return text;
+    json_auto_t *stored = record_translate((struct translation){v, account, store_id_public}, json_deep_copy(record));
+    return json_dumps(stored, JSON_COMPACT);
 }
 
 /* ---- other users ---- */
@@ -82,7 +80,7 @@ char *leaver_record_text(struct store_view *v, uint64_t account, const json_t *r
 static int64_t released_s(struct store_view *v, const json_t *user)
 {
     char lower[ADMIN_ADDRESS_MAX];
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice address = admin_lower(json_get_text(user, "address"), lower);
     size_t at = slice_find(address, '@');
     if (store_domain_place(v, slice_from(address, at + 1)) != DOMAIN_HERE)
@@ -94,7 +92,6 @@ static int64_t released_s(struct store_view *v, const json_t *user)
         int64_t released = store_address_released(v, store_address_primary(v, &arena, address));
         latest = released > latest ? released : latest;
     }
-    arena_close(&arena);
     return latest;
 }
 
@@ -133,8 +130,7 @@ bool leaver_user_find(struct store_view *v, const json_t *user, struct store_acc
 
 static int64_t stored_number(struct slice stored)
 {
-    uint64_t n = 0;
-    return slice_u64(stored, INT64_MAX / 1000, &n) == 0 ? (int64_t)n : 0;
+    return (int64_t)slice_u64_or(stored, INT64_MAX / 1000, 0);
 }
 
 static const char *export_obstacle(struct leaver_exports e)
@@ -262,7 +258,7 @@ static void handover_note(struct store_view *v, uint64_t account, const char *ad
 
 void leaver_show(struct store_view *v, const struct principal *p, const struct store_account *a, json_t *answer)
 {
-    json_t *record = leaver_record_get(v, a->id);
+    json_auto_t *record = leaver_record_get(v, a->id);
     if (!record)
         return;
     int64_t until_ms = json_get_int(record, "until_ms");
@@ -285,5 +281,4 @@ void leaver_show(struct store_view *v, const struct principal *p, const struct s
     for (size_t i = 0; i < json_array_size(colleagues); i++)
         handover_note(v, a->id, json_string_value(json_array_get(colleagues, i)), answer);
     deletion_note(answer, leaver);
-    json_decref(record);
 }

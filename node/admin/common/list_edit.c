@@ -1,11 +1,12 @@
 /* Edits of list-valued options. Main loop. */
 #include "node/admin/common/list_edit.h"
 
+#include "base/json.h"
+
 static size_t position(const json_t *list, const char *entry)
 {
     size_t at = 0;
-    while (at < json_array_size(list) &&
-           !slice_ieq(slice_str(json_string_value(json_array_get(list, at))), slice_str(entry)))
+    while (at < json_array_size(list) && !slice_ieq(json_slice_at(list, at), slice_str(entry)))
         at++;
     return at;
 }

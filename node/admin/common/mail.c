@@ -92,18 +92,15 @@ struct store_view *admin_account_view(struct admin_call *c, const char *argument
 
 void admin_referrers_note(json_t *data, const json_t *referrers, const char *predicate)
 {
-    json_t *notes = referrers_notes(referrers, predicate);
+    json_auto_t *notes = referrers_notes(referrers, predicate);
     json_object_update_missing_new(data, json_pack("{s:[]}", "notes"));
     json_array_extend(json_object_get(data, "notes"), notes);
-    json_decref(notes);
 }
 
 void admin_orphans_find(struct admin_call *c, json_t *data)
 {
-    json_t *found = referrers_find(c->host->services->store, &c->principal, arg(c, "address"));
-    json_t *permissions = referrers_find_permissions(c->host->services->store, &c->principal, arg(c, "address"));
+    json_auto_t *found = referrers_find(c->host->services->store, &c->principal, arg(c, "address"));
+    json_auto_t *permissions = referrers_find_permissions(c->host->services->store, &c->principal, arg(c, "address"));
     admin_referrers_note(data, found, "still points to this address");
     admin_referrers_note(data, permissions, "still names this address, and its next owner gets that right");
-    json_decref(permissions);
-    json_decref(found);
 }

@@ -1,6 +1,7 @@
 /* Finds the places that spell out an address or a domain. */
 #include "node/admin/common/mentions.h"
 
+#include "base/json.h"
 #include "node/identity/access/role_grant.h"
 #include "node/admin/admin.h"
 #include "node/identity/references/places.h"
@@ -47,7 +48,7 @@ bool mentions_in(struct slice text, struct slice name)
 static bool found_add(struct search *s, const char *kind, json_t *name)
 {
     json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name", name);
-    if (json_array_size(s->found) < REFERRERS_MAX && !referrers_have(s->found, entry))
+    if (json_array_size(s->found) < REFERRERS_MAX && !json_array_has(s->found, entry))
         json_array_append(s->found, entry);
     json_decref(entry);
     return json_array_size(s->found) < REFERRERS_MAX;
@@ -61,12 +62,9 @@ static json_t *account_name(struct store_view *v, uint64_t id)
 
 static json_t *script_name(const struct place_value *value)
 {
-    json_t *of = value->owner.n > 0 ? admin_text(value->owner) : json_string("the cluster");
-    json_t *script = admin_text(value->script);
-    json_t *both = json_sprintf("%s of %s", json_string_value(script), json_string_value(of));
-    json_decref(script);
-    json_decref(of);
-    return both;
+    json_auto_t *of = value->owner.n > 0 ? admin_text(value->owner) : json_string("the cluster");
+    json_auto_t *script = admin_text(value->script);
+    return json_sprintf("%s of %s", json_string_value(script), json_string_value(of));
 }
 
 static bool value_visit(void *arg, const struct place_value *value)

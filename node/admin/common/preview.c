@@ -18,11 +18,9 @@ static json_t *effect_row(struct preview *p, const struct effect *e)
 {
     if (!p->effects)
         p->effects = json_array();
-    for (size_t i = 0; i < json_array_size(p->effects); i++) {
-        json_t *row = json_array_get(p->effects, i);
+    JSON_EACH(row, p->effects)
         if (strcmp(json_get_string(row, "code"), e->code) == 0)
             return row;
-    }
     json_t *row = json_pack("{s:s, s:s, s:s, s:i, s:[], s:i, s:i}", "code", e->code, "title", e->title, "unit", "",
                             "count", 0, "names", "messages", 0, "bytes", 0);
     json_array_append_new(p->effects, row);
@@ -143,12 +141,11 @@ static void counting_work(struct compute_job *job)
 
 static void loss_add(struct admin_call *c)
 {
-    struct buf loss = {0};
+    AUTO_BUF loss = {};
     if (!admin_loss_is_final(c->request.verb, c->request.args))
         return;
     admin_loss_write(c->request.verb, "", "", &loss);
     json_object_set_new(admin_result(c), "irreversible", admin_text(buf_slice(&loss)));
-    buf_close(&loss);
 }
 
 static void counting_done(struct task *t)

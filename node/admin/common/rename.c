@@ -2,7 +2,6 @@
 #include "node/admin/common/rename.h"
 
 #include "node/admin/common/mail.h"
-#include "node/identity/references/referrers.h"
 #include "node/identity/directory/sync/attributes.h"
 #include "store/domains.h"
 
@@ -33,13 +32,11 @@ void rename_remaining(struct admin_call *c, json_t *found, const char *name)
 
 bool rename_has_identity_service(const struct admin_call *c, const char *domain)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!admin_is_member(c->host) || store_view_open(c->host->services->store, &v))
         return false;
     struct attribute_owner owner = owner_domain(store_domain_primary(v, slice_str(domain)));
-    bool has = attribute_value(v, owner, ATTRIBUTE_LDAP).n > 0 || attribute_value(v, owner, ATTRIBUTE_OIDC).n > 0;
-    store_view_close(&v);
-    return has;
+    return attribute_value(v, owner, ATTRIBUTE_LDAP).n > 0 || attribute_value(v, owner, ATTRIBUTE_OIDC).n > 0;
 }
 
 void rename_identity_note(json_t *answer, const char *gone)

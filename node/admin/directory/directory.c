@@ -11,10 +11,10 @@
 #include "node/identity/directory/ldap/diagnosis.h"
 #include "node/identity/directory/ldap/service.h"
 #include "node/identity/directory/ldap/stream.h"
+#include "store/binary.h"
 #include "store/command.pb-c.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define SET_HINT "see: mailctl directory set --help"
 
@@ -87,7 +87,7 @@ const char *directory_field_read(const json_t *given, struct buf *out)
 
 json_t *directory_field_write(struct slice stored)
 {
-    json_t *object = json_loadb((const char *)stored.p, stored.n, 0, NULL);
+    json_t *object = json_parse(stored, 0);
     return object ? object : admin_text(stored);
 }
 
@@ -182,7 +182,7 @@ static void client_key_update(struct admin_call *c, json_t *object)
 {
     const char *key = admin_arg_string(&c->request, "client_key");
     const char *cert_file = admin_arg_string(&c->request, "client_cert_file");
-    struct buf sealed = {0};
+    AUTO_BUF sealed = {};
     if (cert_file && !*cert_file)
         json_object_del(object, "client_cert");
     if (!json_object_get(object, "client_cert"))
@@ -191,7 +191,6 @@ static void client_key_update(struct admin_call *c, json_t *object)
         return;
     secret_seal(c->host->services->replication, LDAP_KEY_SEAL_NAME, slice_str(key), &sealed);
     member_update(object, "client_key", admin_text(buf_slice(&sealed)));
-    buf_close(&sealed);
 }
 
 /* Only if the call gives one of the two, so that other options can be changed while the key cannot be decrypted. */
@@ -240,14 +239,13 @@ static void directory_set(struct admin_call *c)
     struct buf before = {0}, after = {0};
     if (!stored_find(c, false, &scope, &before))
         return;
-    json_t *object = buf_len(&before) ? directory_field_write(buf_slice(&before)) : json_object();
+    json_auto_t *object = buf_len(&before) ? directory_field_write(buf_slice(&before)) : json_object();
     c->after = set_answer;
     if (object_update(c, object, &why) || object_store(object, &after, &why) ||
         client_key_check(c, buf_slice(&after), &why))
         admin_fail(c, ERR_INVALID, SET_HINT, "%s", why.text);
     else
         stored_replace(c, &scope, buf_slice(&before), buf_slice(&after));
-    json_decref(object);
     buf_close(&before);
     buf_close(&after);
 }
@@ -255,8 +253,7 @@ static void directory_set(struct admin_call *c)
 admin_command *directory_password_end(struct arena *arena, const struct store_account *a)
 {
     Merlion__Command *command = command_new(arena, MERLION__COMMAND__OP_USER_SET);
-    Merlion__UserSet *op = command->user_set = arena_alloc(arena, sizeof *op);
-    merlion__user_set__init(op);
+    Merlion__UserSet *op = command->user_set = PROTO_NEW(arena, UserSet, user_set);
     op->address = arena_str(arena, a->address);
     op->password = arena_alloc(arena, PASSWORD_HASH_MAX);
     password_hash_unknown(op->password);
@@ -297,10 +294,9 @@ static bool local_passwords_end(struct admin_call *c, const char *domain)
 ADMIN_COROUTINE(directory_remove)
 {
     struct admin_scope scope;
-    struct buf before = {0};
+    AUTO_BUF before = {};
     if (stored_find(c, true, &scope, &before) && local_passwords_end(c, scope.name))
         stored_replace(c, &scope, buf_slice(&before), SLICE_LITERAL(""));
-    buf_close(&before);
 }
 
 /* ---- directory show ---- */

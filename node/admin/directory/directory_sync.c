@@ -16,7 +16,6 @@
 #include "store/domains.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 enum {
     POLL_MS = 50,
@@ -52,7 +51,7 @@ static json_t *leader_ask(struct admin_call *c, struct store_view *v, const json
     (void)admin_ask(c, &p.question);
     for (unsigned i = 0; i < p.question.answer_n && !answer; i++) {
         struct slice bytes = buf_slice(&p.question.answers[i].bytes);
-        answer = bytes.n ? json_loadb((const char *)bytes.p, bytes.n, 0, NULL) : NULL;
+        answer = json_parse(bytes, 0);
     }
     question_close(&p.question);
     return answer;
@@ -103,14 +102,10 @@ static void poll_begin(struct admin_call *c, json_t *question)
 static json_t *canonical(struct store_view *v, json_t *given)
 {
     char lower[ADMIN_ADDRESS_MAX];
-    struct arena arena = {0};
-    json_t *ascii = admin_ascii(given);
+    AUTO_ARENA arena = {};
+    json_auto_t *ascii = admin_ascii(given);
     struct slice name = admin_lower(json_string_value(ascii), lower);
-    json_t *result =
-        admin_text(strchr(lower, '@') ? store_address_primary(v, &arena, name) : store_domain_primary(v, name));
-    json_decref(ascii);
-    arena_close(&arena);
-    return result;
+    return admin_text(strchr(lower, '@') ? store_address_primary(v, &arena, name) : store_domain_primary(v, name));
 }
 
 /* Adds the argument "domain" to the question. False: the call has failed. */

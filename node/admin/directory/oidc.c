@@ -115,10 +115,9 @@ static const char *secret_merge(const struct admin_call *c, const json_t *before
         return "--client-secret-file needs --client-id";
     if (secret.n > OIDC_SECRET_MAX || slice_find(secret, '\n') < secret.n)
         return "the client secret must be one line of at most 1024 bytes";
-    struct buf sealed = {0};
+    AUTO_BUF sealed = {};
     oidc_secret_seal(c->host->services->replication, json_string_value(issuer), secret, &sealed);
     json_object_set_new(object, "client_secret", admin_text(buf_slice(&sealed)));
-    buf_close(&sealed);
     return NULL;
 }
 

@@ -26,20 +26,14 @@ static Merlion__ObjectSet *object_command(struct search *s, enum email_type type
     return c->object;
 }
 
-static json_t *object_parse(const struct store_object *o)
-{
-    return json_loadb((const char *)o->value.p, o->value.n, JSON_ALLOW_NUL, NULL);
-}
-
 static void target_list(json_t *listed, const char *address)
 {
-    json_t *text = admin_text(slice_first(slice_str(address), TARGET_BYTES_MAX));
+    json_auto_t *text = admin_text(slice_first(slice_str(address), TARGET_BYTES_MAX));
     bool is_wanted = json_array_size(listed) < TARGETS_LISTED_MAX;
     for (size_t i = 0; is_wanted && i < json_array_size(listed); i++)
         is_wanted = !json_equal(json_array_get(listed, i), text);
     if (is_wanted)
         json_array_append(listed, text);
-    json_decref(text);
 }
 
 static void member_keep(struct lifecycle *l, const char *kind, const json_t *identity, const char *key,
@@ -56,8 +50,7 @@ static void member_keep(struct lifecycle *l, const char *kind, const json_t *ide
 static bool targets_clear(struct lifecycle *l, json_t *identity, const char *key)
 {
     const json_t *targets = json_object_get(identity, key);
-    for (size_t i = 0; i < json_array_size(targets); i++) {
-        json_t *target = json_array_get(targets, i);
+    JSON_EACH(target, targets) {
         target_list(json_object_get(admin_result(l->call), "identity_targets"), json_get_text(target, "email"));
         member_keep(l, strcmp(key, "bcc") == 0 ? "bcc" : "reply-to", identity, key, json_get_text(target, "email"),
                     target);
@@ -87,7 +80,7 @@ static Merlion__ObjectSet *identity_write(struct search *s, uint64_t id, const j
 static bool identity_clear(void *arg, const struct store_object *o)
 {
     struct search *s = arg;
-    json_t *identity = object_parse(o);
+    json_auto_t *identity = json_parse(o->value, JSON_ALLOW_NUL);
     struct slice name = slice_str(json_get_text(identity, "name"));
     s->l->parts[s->l->part].done = o->id; /* also for member_keep */
     bool changed = targets_clear(s->l, identity, "bcc");
@@ -97,18 +90,16 @@ static bool identity_clear(void *arg, const struct store_object *o)
     s->l->has_sender_name |= name.n > 0;
     if (changed)
         (void)identity_write(s, o->id, identity);
-    json_decref(identity);
     return !changed;
 }
 
 static bool subscription_destroy(void *arg, const struct store_object *o)
 {
     struct search *s = arg;
-    json_t *subscription = object_parse(o);
+    json_auto_t *subscription = json_parse(o->value, JSON_ALLOW_NUL);
     lifecycle_removed(s->l, "push-subscription", slice_str(json_get_text(subscription, "deviceClientId")),
                       slice_str(""));
     object_command(s, EMAIL_TYPE_PUSH, o->id)->destroy = true;
-    json_decref(subscription);
     return false;
 }
 
@@ -140,10 +131,7 @@ static bool address_append(json_t *identity, const char *key, json_t *entry)
     if (!json_is_array(json_object_get(identity, key)))
         json_object_set_new(identity, key, json_array());
     json_t *list = json_object_get(identity, key);
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (json_equal(json_array_get(list, i), entry))
-            return false;
-    return json_array_append(list, entry) == 0;
+    return !json_array_has(list, entry) && json_array_append(list, entry) == 0;
 }
 
 struct own_search {
@@ -154,10 +142,9 @@ struct own_search {
 static bool own_see(void *arg, const struct store_object *o)
 {
     struct own_search *s = arg;
-    json_t *identity = object_parse(o);
+    json_auto_t *identity = json_parse(o->value, JSON_ALLOW_NUL);
     if (json_get_int(identity, OWN_NUMBER) > s->number)
         *s = (struct own_search){o->id, json_get_int(identity, OWN_NUMBER)};
-    json_decref(identity);
     return true;
 }
 
@@ -179,7 +166,7 @@ int secured_identity_restore(struct lifecycle *l, const json_t *item, Merlion__C
     json_t *entry = json_object_get(item, "entry");
     if (store_object_get(l->view, l->account.id, EMAIL_TYPE_IDENTITY, identity_now(l, item), &o))
         return err_set(e, ERR_NOTFOUND, "the identity has been deleted");
-    json_t *identity = admin_own(l->call, object_parse(&o));
+    json_t *identity = admin_own(l->call, json_parse(o.value, JSON_ALLOW_NUL));
     if (entry ? !address_append(identity, key, entry)
               : strcmp(json_get_text(identity, key), json_get_text(item, "value")) == 0)
         return 0;

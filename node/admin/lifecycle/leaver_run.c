@@ -10,6 +10,7 @@
 #include "node/admin/logins/session.h"
 #include "node/identity/auth/link_attribute.h"
 #include "node/identity/auth/web_login.h"
+#include "store/binary.h"
 
 #define SHOW_HINT "see: mailctl user show ADDRESS"
 
@@ -83,8 +84,7 @@ static Merlion__Command *last_command(struct lifecycle *l)
         lifecycle_unset(l, command, LEAVER_VACATION_ATTRIBUTE);
         lifecycle_unset(l, command, LEAVER_EXPORTED_ATTRIBUTE);
         lifecycle_unset(l, command, LEAVER_DOWNLOADED_ATTRIBUTE);
-        json_decref(l->record);
-        l->record = NULL;
+        json_decref(PTR_TAKE(l->record));
     } else {
         json_object_set_new(l->record, "state", json_string(LEAVER_LEFT));
         json_object_del(l->record, "todo");
@@ -178,8 +178,7 @@ static void removal_conditions_set(struct lifecycle *l, Merlion__UserRemove *op)
 {
     struct slice record = lifecycle_attribute(l, LEAVER_ATTRIBUTE);
     op->if_account = l->account.id;
-    op->if_attribute = arena_alloc(&l->arena, sizeof *op->if_attribute);
-    merlion__attribute__init(op->if_attribute);
+    op->if_attribute = PROTO_NEW(&l->arena, Attribute, attribute);
     op->if_attribute->name = (ProtobufCBinaryData){strlen(LEAVER_ATTRIBUTE), (uint8_t *)LEAVER_ATTRIBUTE};
     op->if_attribute->value = (ProtobufCBinaryData){record.n, (uint8_t *)arena_str(&l->arena, record)};
     op->has_if_usage = json_get_bool(l->record, "export");

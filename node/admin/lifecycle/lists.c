@@ -6,6 +6,7 @@
 #include "node/identity/directory/domain_tenure.h"
 #include "node/identity/directory/sync/attributes.h"
 #include "store/address.h"
+#include "store/binary.h"
 #include "store/domains.h"
 
 enum { LIST_TARGETS_MAX = 1000 }; /* the store's limit for an alias */
@@ -28,10 +29,7 @@ static struct slice list_target(const struct lifecycle *l, const json_t *members
 
 static size_t targets_count(struct slice targets)
 {
-    size_t n = 1;
-    for (size_t i = 0; i < targets.n; i++)
-        n += targets.p[i] == 0;
-    return n;
+    return 1 + slice_count(targets, 0);
 }
 
 /* False: the alias was added after the user had left, or has yet to be marked. */
@@ -64,8 +62,7 @@ static Merlion__Command *list_leave_next(struct lifecycle *l, const json_t *memb
     if (!list_is_older(l, alias))
         return list_mark(l, alias);
     Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_ALIAS_REMOVE);
-    Merlion__AliasRemove *op = command->alias_remove = arena_alloc(&l->arena, sizeof *op);
-    merlion__alias_remove__init(op);
+    Merlion__AliasRemove *op = command->alias_remove = PROTO_NEW(&l->arena, AliasRemove, alias_remove);
     op->address = arena_str(&l->arena, alias);
     op->targets = command_list_of_one(&l->arena, target);
     op->n_targets = 1;
@@ -84,8 +81,7 @@ static Merlion__Command *list_rejoin_next(struct lifecycle *l, const json_t *mem
          attribute_value(l->view, owner_domain(address_domain(alias)), ATTRIBUTE_LDAP).n > 0))
         return NULL;
     Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_ALIAS_ADD);
-    Merlion__AliasAdd *op = command->alias_add = arena_alloc(&l->arena, sizeof *op);
-    merlion__alias_add__init(op);
+    Merlion__AliasAdd *op = command->alias_add = PROTO_NEW(&l->arena, AliasAdd, alias_add);
     op->address = arena_str(&l->arena, alias);
     op->targets = command_list_of_one(&l->arena, target);
     op->n_targets = 1;

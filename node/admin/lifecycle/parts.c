@@ -26,8 +26,7 @@ bool lifecycle_read(struct lifecycle *l)
 
 void lifecycle_close(struct lifecycle *l)
 {
-    json_decref(l->record);
-    l->record = NULL;
+    json_decref(PTR_TAKE(l->record));
     arena_close(&l->arena);
 }
 

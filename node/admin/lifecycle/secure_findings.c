@@ -1,6 +1,8 @@
 /* The findings of `user secure`, stored as a JSON array of {kind, name, value}. Main loop. */
 #include "node/admin/lifecycle/secure_findings.h"
 
+#include "base/json.h"
+
 #include <stdlib.h>
 
 #define FINDINGS_ATTRIBUTE "secured.findings"
@@ -8,8 +10,7 @@
 void secure_findings_load(struct lifecycle *l)
 {
     struct slice stored = lifecycle_attribute(l, FINDINGS_ATTRIBUTE);
-    json_t *found =
-        account_logs_in(l->account.state) ? NULL : json_loadb((const char *)stored.p, stored.n, JSON_ALLOW_NUL, NULL);
+    json_t *found = account_logs_in(l->account.state) ? NULL : json_parse(stored, JSON_ALLOW_NUL);
     json_object_set_new(admin_result(l->call), "found_earlier", found ? found : json_array());
 }
 

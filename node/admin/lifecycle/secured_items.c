@@ -23,11 +23,6 @@ enum {
     RESTORED_MAX = 1000,
 };
 
-static json_t *item_parse(struct slice value)
-{
-    return json_loadb((const char *)value.p, value.n, JSON_ALLOW_NUL, NULL);
-}
-
 /* ---- user secure ---- */
 
 /* False: the kind has no room for it. */
@@ -40,14 +35,13 @@ static bool room_take(struct lifecycle *l, const char *kind, size_t bytes)
 static bool stored_see(void *arg, struct slice name, struct slice value)
 {
     struct lifecycle *l = arg;
-    json_t *item = item_parse(value);
+    json_auto_t *item = json_parse(value, JSON_ALLOW_NUL);
     if (lifecycle_now_ms(l) - json_get_int(item, "time_ms") > (int64_t)KEPT_DAYS * 24 * 3600 * 1000) {
         json_object_set_new(l->unsaved_items, arena_str(&l->arena, name), json_string(""));
     } else {
         json_object_set_new(l->known_items, arena_str(&l->arena, name), json_true());
         (void)room_take(l, json_get_text(item, "kind"), value.n);
     }
-    json_decref(item);
     return true;
 }
 
@@ -82,12 +76,12 @@ static void item_add(struct lifecycle *l, json_t *item)
 
 void secured_item_keep(struct lifecycle *l, const char *kind, struct slice name, struct slice value, json_t *more)
 {
-    json_t *item = json_pack("{s:s, s:o, s:o}", "kind", kind, "name", admin_text(name), "value", admin_text(value));
+    json_auto_t *item =
+        json_pack("{s:s, s:o, s:o}", "kind", kind, "name", admin_text(name), "value", admin_text(value));
     if (more)
         json_object_update_new(item, more);
     if (l->known_items)
         item_add(l, item);
-    json_decref(item);
 }
 
 bool secured_items_save(struct lifecycle *l, const char *hint)
@@ -128,12 +122,11 @@ static json_t *row_of(struct slice id, const json_t *item)
 
 static bool row_add(void *rows, struct slice name, struct slice value)
 {
-    json_t *item = item_parse(value);
+    json_auto_t *item = json_parse(value, JSON_ALLOW_NUL);
     size_t at = json_array_size(rows);
     while (at > 0 && strcmp(json_get_text(json_array_get(rows, at - 1), "kind"), json_get_text(item, "kind")) > 0)
         at--;
     json_array_insert_new(rows, at, row_of(slice_from(name, strlen(SECURED_ITEM_ATTRIBUTE)), item));
-    json_decref(item);
     return true;
 }
 
@@ -239,7 +232,7 @@ static bool items_restore(struct lifecycle *l)
     }
     for (size_t i = 0; i < json_array_size(ids); i++) {
         const char *id = json_string_value(json_array_get(ids, i));
-        json_t *item = admin_own(l->call, item_parse(lifecycle_attribute(l, attribute_of(l, id))));
+        json_t *item = admin_own(l->call, json_parse(lifecycle_attribute(l, attribute_of(l, id)), JSON_ALLOW_NUL));
         Merlion__Command *command = NULL;
         if (!item_check(l, id, item, &command))
             return false;

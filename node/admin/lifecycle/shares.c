@@ -4,6 +4,7 @@
 #include "node/admin/lifecycle/secured_items.h"
 #include "store/account_identity.h"
 #include "store/address.h"
+#include "store/binary.h"
 
 enum { NAME_BYTES_MAX = 8 * 1024 }; /* of the mailboxes that are remembered for one colleague */
 
@@ -60,8 +61,7 @@ json_t *lifecycle_share_remember(struct lifecycle *l, const struct store_account
 static Merlion__Command *share_command(struct lifecycle *l, struct slice member, const struct store_sharing *wanted)
 {
     Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_SHARE);
-    Merlion__Share *op = command->share = arena_alloc(&l->arena, sizeof *op);
-    merlion__share__init(op);
+    Merlion__Share *op = command->share = PROTO_NEW(&l->arena, Share, share);
     op->address = arena_str(&l->arena, l->account.address);
     op->members = command_list_of_one(&l->arena, member);
     op->n_members = 1;
@@ -75,8 +75,7 @@ static Merlion__Command *share_command(struct lifecycle *l, struct slice member,
 static Merlion__Command *rights_command(struct lifecycle *l, uint64_t mailbox, struct slice member, uint32_t rights)
 {
     Merlion__Command *command = command_new(&l->arena, MERLION__COMMAND__OP_SET_RIGHTS);
-    Merlion__SetRights *op = command->set_rights = arena_alloc(&l->arena, sizeof *op);
-    merlion__set_rights__init(op);
+    Merlion__SetRights *op = command->set_rights = PROTO_NEW(&l->arena, SetRights, set_rights);
     op->mailbox = mailbox;
     op->member = arena_str(&l->arena, member);
     op->rights = rights;
@@ -113,8 +112,7 @@ static Merlion__Command *acl_next(struct lifecycle *l, const struct store_accoun
     struct store_mailbox m;
     if (!slice_eq(address_domain(colleague->address), address_domain(l->account.address)))
         return NULL;
-    for (size_t i = 0; i < json_array_size(acl); i++) {
-        const json_t *entry = json_array_get(acl, i);
+    JSON_EACH(entry, acl) {
         if (!acl_mailbox_find(l, entry, &m) || sharing_of(l, colleague->id, m.id).rights != 0)
             continue;
         return rights_command(l, m.id, colleague->address, (uint32_t)json_integer_value(json_array_get(entry, 1)));

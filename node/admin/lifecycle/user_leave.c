@@ -9,7 +9,6 @@
 #include "node/admin/accounts/removed_users.h"
 #include "node/admin/accounts/user_credentials.h"
 #include "node/admin/accounts/user_references.h"
-#include "node/admin/common/attributes.h"
 #include "node/admin/common/memberships.h"
 #include "node/identity/references/referrers.h"
 #include "node/admin/roles/roles.h"
@@ -181,12 +180,10 @@ static bool time_take(struct admin_call *c, struct lifecycle *l, const char *arg
 static json_t *sole_target_warnings(const struct lifecycle *l, const json_t *referrers)
 {
     json_t *aliases = admin_own(l->call, json_array());
-    for (size_t i = 0; i < json_array_size(referrers); i++) {
-        json_t *r = json_array_get(referrers, i);
+    JSON_EACH(r, referrers)
         if (strcmp(json_get_text(r, "kind"), "alias") == 0 &&
             store_text_leads_only_to(l->view, slice_str(json_get_text(r, "name")), &l->account))
             json_array_append(aliases, r);
-    }
     return referrers_notes(aliases, "has no other target, so its mail is forwarded too");
 }
 
@@ -195,7 +192,7 @@ static void warnings_prepare(struct admin_call *c, const struct lifecycle *l, co
     char name[DELAYED_DESTINATION_SIZE];
     struct store_queue_destination scheduled;
     json_t *notes = sole_target_warnings(l, referrers);
-    json_t *valid = user_credentials_describe(c, l->view, &l->account);
+    json_auto_t *valid = user_credentials_describe(c, l->view, &l->account);
     int64_t delete_ms = json_get_int(l->record, "delete_ms");
     if (json_get_int(valid, "other_api_tokens"))
         admin_incomplete(admin_result(c), json_string("API tokens that the user has made still work. Ask an "
@@ -211,7 +208,6 @@ static void warnings_prepare(struct admin_call *c, const struct lifecycle *l, co
             notes, json_sprintf("Messages that the user has scheduled (%llu) are put on hold when they are due.",
                                 (unsigned long long)scheduled.waiting));
     json_object_update_new(admin_result(c), json_pack("{s:o, s:o}", "warnings", notes, "notes", json_copy(notes)));
-    json_decref(valid);
 }
 
 /* The command is refused if a `user secure` comes between, since the undo would revert that. */

@@ -3,8 +3,8 @@
  * The store has no index from an address to what refers to it, so the operation searches first and names the aliases and
  * catch-alls in the command. Forwards follow with a command each. A second search reports what is left. */
 #include "base/json.h"
+#include "base/json_string.h"
 #include "node/admin/accounts/user_references.h"
-#include "node/admin/common/attributes.h"
 #include "node/admin/common/commands.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/mentions.h"
@@ -30,11 +30,6 @@
 enum { CONFLICTS_MAX = 5 };
 
 _Static_assert((int)REFERRERS_MAX <= (int)RENAME_REFERRERS_MAX, "all that are found fit into the command");
-
-static bool is_kind(const json_t *referrer, const char *kind)
-{
-    return strcmp(json_get_string(referrer, "kind"), kind) == 0;
-}
 
 /* ---- the report ---- */
 
@@ -65,16 +60,15 @@ static void members_note(struct admin_call *c)
 
 static void ended_note(struct admin_call *c, const json_t *before, const json_t *remaining)
 {
-    json_t *ended = json_array();
+    json_auto_t *ended = json_array();
     for (size_t i = 0; remaining && i < json_array_size(before); i++)
-        if (!referrers_have(remaining, json_array_get(before, i)))
+        if (!json_array_has(remaining, json_array_get(before, i)))
             json_array_append(ended, json_array_get(before, i));
     for (size_t i = 0; i < json_array_size(ended); i++)
-        if (is_kind(json_array_get(ended, i), "forward"))
+        if (json_member_is(json_array_get(ended, i), "kind", "forward"))
             admin_incomplete(c->answer, json_sprintf("The forward of %s did not follow: set it again.",
                                                      json_get_text(json_array_get(ended, i), "name")));
     admin_referrers_note(c->answer, ended, "did not follow, and no longer refers to the user");
-    json_decref(ended);
 }
 
 /* unfollowed: what referred to the old address before it was freed, or NULL. */
@@ -106,10 +100,9 @@ static int forwards_retarget(struct admin_call *c, const json_t *referrers)
     COMMAND(ForwardRetarget, forward_retarget, FORWARD_RETARGET);
     op.from = arg(c, "old");
     op.to = arg(c, "new");
-    for (size_t i = 0; i < json_array_size(referrers); i++) {
-        const json_t *referrer = json_array_get(referrers, i);
+    JSON_EACH(referrer, referrers) {
         op.account = json_get_u64(referrer, "id");
-        int rc = is_kind(referrer, "forward") ? admin_try(c, &command, &outcome) : 0;
+        int rc = json_member_is(referrer, "kind", "forward") ? admin_try(c, &command, &outcome) : 0;
         if (rc && !outcome.refused)
             return rc;
     }
@@ -157,7 +150,7 @@ static int relay_setting_retarget(struct admin_call *c, const char *name, struct
 {
     struct store_view *v;
     struct slice before = {0};
-    struct buf after = {0};
+    AUTO_BUF after = {};
     struct setting_command set;
     int rc = admin_is_member(c->host) ? store_view_open(c->host->services->store, &v) : ERR_CANCELED;
     if (rc)
@@ -170,7 +163,6 @@ static int relay_setting_retarget(struct admin_call *c, const char *name, struct
     set.one.has_expected = true;
     set.one.expected = (ProtobufCBinaryData){before.n, (uint8_t *)before.p};
     rc = slice_eq(before, buf_slice(&after)) ? 0 : admin_try(c, &set.command, outcome);
-    buf_close(&after);
     return rc;
 }
 
@@ -245,7 +237,7 @@ static char **names_of(struct arena *a, const json_t *referrers, const char *kin
 {
     char **names = arena_alloc(a, (json_array_size(referrers) + 1) * sizeof *names);
     for (size_t i = 0; i < json_array_size(referrers); i++)
-        if (is_kind(json_array_get(referrers, i), kind))
+        if (json_member_is(json_array_get(referrers, i), "kind", kind))
             names[(*n_r)++] = (char *)json_get_string(json_array_get(referrers, i), "name");
     return names;
 }

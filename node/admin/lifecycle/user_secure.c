@@ -110,11 +110,9 @@ static void recovery_todos_add(json_t *report, const struct lifecycle *l)
 static void removals_note(json_t *report, const char *key, const char *verb)
 {
     const json_t *removed = json_object_get(report, key);
-    for (size_t i = 0; i < json_array_size(removed); i++) {
-        const json_t *r = json_array_get(removed, i);
+    JSON_EACH(r, removed)
         admin_note(report, json_sprintf("%s %s %s%s%s", verb, json_get_text(r, "kind"), json_get_text(r, "name"),
                                         json_get_text(r, "value")[0] ? ": " : "", json_get_text(r, "value")));
-    }
 }
 
 static bool sender_rule_report(void *l, struct slice name, struct slice value)

@@ -8,6 +8,7 @@
  *
  * What came back is not there any more, so who runs it again goes on where it ended. */
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/message_index.h"
 #include "node/admin/admin.h"
 #include "node/admin/common/commands.h"
@@ -23,8 +24,6 @@
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 #include "store/deleted_folders.h"
-
-#include <stdio.h>
 
 enum { LIST_MAX = 2000, LOOKS = 500, TELL_MS = 1000, RUN_MAX = 100 /* messages of one note */ };
 
@@ -143,7 +142,7 @@ static void row_list(struct deleted *d, struct store_view *v, const struct store
     if (d->matched++ >= d->limit || store_summary(v, k->email_id, &summary) != 0)
         return;
     CRASH_MESSAGE(.content = k->email_id);
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     summary = mime_summary_guarded(&arena, summary, k->size);
     json_array_append_new(
         d->rows, json_pack("{s:I, s:s, s:o, s:I, s:I, s:o, s:o, s:o}", "deleted_ms", (json_int_t)k->deleted_ms,
@@ -151,7 +150,6 @@ static void row_list(struct deleted *d, struct store_view *v, const struct store
                            "size", (json_int_t)k->size, "received_ms", (json_int_t)k->internal_ms, "from",
                            field_text(summary, MIME_FROM), "subject", field_text(summary, MIME_SUBJECT), "message_id",
                            field_text(summary, MIME_MESSAGE_ID)));
-    arena_close(&arena);
 }
 
 static json_t *row_of(struct deleted *d, struct slice mailbox)
@@ -231,11 +229,8 @@ static bool look(void *arg, struct store_view *v)
 
 static void finish(struct deleted *d)
 {
-    const char *name;
-    json_t *row;
     const size_t folders = json_array_size(json_object_get(admin_result(d->call), "folders"));
-    json_object_foreach(d->by_name, name, row)
-    {
+    JSON_EACH_MEMBER(name, row, d->by_name) {
         if (json_integer_value(json_object_get(row, "messages")))
             json_array_append(d->rows, row);
     }

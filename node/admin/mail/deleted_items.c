@@ -160,8 +160,7 @@ static bool entry_visit(void *arg, const struct dav_kept *k)
         return false;
     if (k->item.name.n == 0) {
         w->removed = *k;
-        buf_clear(&w->properties);
-        buf_append_slice(&w->properties, k->properties);
+        buf_set(&w->properties, k->properties);
     }
     w->has_selected |= is_selected(w, k);
     if (w->is_list && is_selected(w, k))

@@ -1,7 +1,6 @@
 /* mailctl expire set, remove and list. `expire run` is a purge (mail_purge.c). Main loop. */
 #include "node/admin/common/attributes.h"
 #include "node/admin/mail/expiry_rules.h"
-#include "node/admin/mail/mail_tools.h"
 
 enum { PAGE_OWNERS = 500, PAGE_ROWS = 500 };
 

@@ -7,13 +7,12 @@ enum { MAILBOX_NAME_MAX = ATTRIBUTE_NAME_MAX - (sizeof EXPIRY_PREFIX - 1) };
 
 const char *expiry_mailbox_read(const char *given, struct buf *out)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct slice name;
     bool is_valid = !strchr(given, '*') && imap_name_read(&a, true, slice_str(given), &name) == 0 && name.n > 0 &&
                     name.n <= MAILBOX_NAME_MAX;
     if (is_valid)
         buf_append_slice(out, name);
-    arena_close(&a);
     return is_valid ? NULL : "a mailbox name of at most 393 bytes, without wildcards";
 }
 
@@ -32,8 +31,7 @@ const char *expiry_days_read(const json_t *given, struct buf *out)
 
 static unsigned days_of(struct slice stored)
 {
-    uint64_t days;
-    return slice_u64(stored, EXPIRY_DAYS_MAX, &days) == 0 ? (unsigned)days : 0;
+    return (unsigned)slice_u64_or(stored, EXPIRY_DAYS_MAX, 0);
 }
 
 json_t *expiry_days_write(struct slice stored)

@@ -6,13 +6,11 @@ enum { RETRY_MS = 60 * 1000 };
 
 static bool rules_may_exist(struct store *store)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(store, &v))
         return false;
-    bool may = store_attributes_in_use(v, OWNER_CLUSTER) || store_attributes_in_use(v, OWNER_DOMAIN) ||
-               store_attributes_in_use(v, OWNER_ACCOUNT);
-    store_view_close(&v);
-    return may;
+    return store_attributes_in_use(v, OWNER_CLUSTER) || store_attributes_in_use(v, OWNER_DOMAIN) ||
+           store_attributes_in_use(v, OWNER_ACCOUNT);
 }
 
 static int expiry_run(struct background_job *job)

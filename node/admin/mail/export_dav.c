@@ -22,16 +22,14 @@ struct page {
 
 static bool text_add(struct page *p, const struct dav_item *item, struct slice position)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     p->has_more = p->bytes >= PAGE_BYTES;
     if (p->has_more)
         return false;
     p->status = store_dav_item_read(p->view, item, &text);
     json_array_append_new(json_object_get(p->data, "items"), admin_base64(buf_slice(&text)));
     p->bytes += buf_len(&text);
-    buf_clear(&p->position);
-    buf_append_slice(&p->position, position);
-    buf_close(&text);
+    buf_set(&p->position, position);
     return p->status == 0;
 }
 
@@ -62,15 +60,13 @@ static bool collection_choose(void *arg, const struct dav_collection *c)
 /* Brackets are kept for the id, which tells namesakes apart. */
 static struct slice stem_of(struct page *p, const struct dav_collection *c)
 {
-    struct buf path = {0};
+    AUTO_BUF path = {};
     char *name = arena_str(&p->arena, collection_name(p->view, c, &p->arena));
     for (char *at = name; *at; at++)
         if (*at == '/' || *at == '[' || (at == name && *at == '.'))
             *at = '_';
     zip_directory_path(slice_str(name), &path);
-    const struct slice stem = arena_copy(&p->arena, slice_first(buf_slice(&path), buf_len(&path) - 1));
-    buf_close(&path);
-    return stem;
+    return arena_copy(&p->arena, slice_first(buf_slice(&path), buf_len(&path) - 1));
 }
 
 static bool namesake_find(void *arg, const struct dav_collection *c)
@@ -84,7 +80,7 @@ static bool namesake_find(void *arg, const struct dav_collection *c)
 static void collection_read(struct page *p, struct slice after)
 {
     const struct dav_collection *c = &p->collection;
-    struct buf file = {0};
+    AUTO_BUF file = {};
     store_dav_collection_each(p->view, c->account, namesake_find, p);
     buf_append_str(&file, c->kind == DAV_KIND_CALENDAR ? "calendars/" : "addressbooks/");
     buf_append_slice(&file, stem_of(p, c));
@@ -94,7 +90,6 @@ static void collection_read(struct page *p, struct slice after)
                         admin_text(collection_name(p->view, c, &p->arena)), "color",
                         admin_text(collection_text(p->view, c, COLLECTION_COLOR, &p->arena)), "items");
     store_dav_item_each(p->view, c, after, item_add, p);
-    buf_close(&file);
 }
 
 static void retained_read(struct page *p, struct slice after)

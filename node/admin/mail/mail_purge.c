@@ -277,12 +277,11 @@ static void record_propose(struct purge *p, const json_t *record)
 /* Before the first change of mail, so that a purge whose node dies is listed too. */
 static void record_begin(struct purge *p)
 {
-    struct buf criteria = {0};
+    AUTO_BUF criteria = {};
     criteria_write(p, &criteria);
     p->record = purge_record_new(p->call, slice_trim(buf_slice(&criteria)));
     json_object_set_new(p->record, "purge", id_json(p));
     record_propose(p, p->record);
-    buf_close(&criteria);
 }
 
 /* An undo with criteria, or by a principal that manages fewer users than the purge's, may have left some of it. */
@@ -311,8 +310,7 @@ static void record_end(struct purge *p)
         if (!p->may_remain)
             record_propose(p, NULL);
     }
-    json_decref(p->record);
-    p->record = NULL;
+    json_decref(PTR_TAKE(p->record));
 }
 
 /* ---- the scan ---- */
@@ -441,18 +439,17 @@ static void group_write(const struct user_group *g, struct buf *out)
 
 static void group_report(json_t *data, const char *key, const struct user_group *g, const char *text)
 {
-    struct buf note = {0};
+    AUTO_BUF note = {};
     json_object_set_new(data, key, json_pack("{s:I, s:O}", "count", (json_int_t)g->count, "users", g->named));
     buf_append_str(&note, text);
     group_write(g, &note);
     if (g->count)
         json_array_append_new(json_object_get(data, "notes"), admin_text(buf_slice(&note)));
-    buf_close(&note);
 }
 
 static void purge_report(const struct purge *p, json_t *data)
 {
-    struct buf undo = {0};
+    AUTO_BUF undo = {};
     json_object_set_new(data, "waiting_copies", json_integer((json_int_t)p->scan.waiting));
     group_report(data, "held", &p->held,
                  "On legal hold, so purged mail leaves their mailboxes but stays recoverable until the hold ends: ");
@@ -467,7 +464,6 @@ static void purge_report(const struct purge *p, json_t *data)
     json_object_set_new(data, "undo", has_changed(p) ? admin_text(buf_slice(&undo)) : json_null());
     if (has_changed(p) && (p->unretained.count < p->users || p->already_deleted))
         admin_note(data, json_sprintf("To undo: %s", json_string_value(json_object_get(data, "undo"))));
-    buf_close(&undo);
 }
 
 static void succeed(const struct purge *p)
@@ -504,7 +500,7 @@ static void succeed(const struct purge *p)
 
 static void fail(const struct purge *p)
 {
-    struct buf hint = {0};
+    AUTO_BUF hint = {};
     buf_append_str(&hint, "run the command again to resume");
     if (p->kind == PURGE_MATCHING && (has_changed(p) || p->is_uncertain)) {
         buf_append_str(&hint, ". To undo this run: ");
@@ -513,7 +509,6 @@ static void fail(const struct purge *p)
     buf_append_byte(&hint, '\0');
     admin_fail(p->call, p->status, (const char *)buf_slice(&hint).p, "%s; messages %s before that: %llu", p->error.text,
                outcomes[p->kind], (unsigned long long)p->changed);
-    buf_close(&hint);
 }
 
 static void purge_free(struct purge *p)

@@ -352,7 +352,7 @@ static bool account_collect(void *ids, struct attribute_owner owner, struct slic
 /* So that the scan of a confined principal does not visit the accounts of other domains. */
 static void accounts_confine(struct mail_scan *s, struct store_view *v)
 {
-    struct buf ids = {0};
+    AUTO_BUF ids = {};
     access_owner_each(v, s->principal, SLICE_LITERAL(""), account_collect, &ids);
     s->account_n = buf_len(&ids) / sizeof *s->accounts;
     s->accounts = mem_zalloc((s->account_n + 1) * sizeof *s->accounts);
@@ -360,7 +360,6 @@ static void accounts_confine(struct mail_scan *s, struct store_view *v)
     if (found.p)
         memcpy(s->accounts, found.p, found.n);
     qsort(s->accounts, s->account_n, sizeof *s->accounts, order_u64);
-    buf_close(&ids);
 }
 
 static bool account_enter(struct walk *w, uint64_t account)

@@ -1,6 +1,7 @@
 /* mailctl mail search and junk list. A call returns one page of results, and "after" says where the next one starts. The scan runs on
  * the low-priority pool, and returns to the main loop after each step. */
 #include "base/clock.h"
+#include "base/utf8.h"
 #include "node/admin/mail/junk_reasons.h"
 #include "node/admin/mail/mail_tools.h"
 #include "node/admin/steps.h"
@@ -30,15 +31,10 @@ struct search {
 
 static json_t *field_text(struct slice summary, enum mime_field field)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     if (mime_summary_check(summary) == 0)
         mime_summary_field(summary, field, &b);
-    struct slice all = buf_slice(&b), shown = slice_first(all, FIELD_MAX);
-    while (shown.n > 0 && shown.n < all.n && (all.p[shown.n] & 0xc0) == 0x80)
-        shown.n--;
-    json_t *text = admin_text(shown);
-    buf_close(&b);
-    return text;
+    return admin_text(utf8_cut(buf_slice(&b), FIELD_MAX));
 }
 
 static void row_add(struct search *s, const struct mail_hit *h)

@@ -12,10 +12,8 @@ enum { PROGRESS_MS = 1000, CRITERION_MAX = 1000 /* bytes */ };
 
 static struct slice canonical(json_t *value, char out[ADMIN_ADDRESS_MAX])
 {
-    json_t *ascii = admin_ascii(value);
-    struct slice name = admin_lower(json_string_value(ascii), out);
-    json_decref(ascii);
-    return name;
+    json_auto_t *ascii = admin_ascii(value);
+    return admin_lower(json_string_value(ascii), out);
 }
 
 static int scope_resolve(struct store_view *v, json_t *args, struct mail_scan *s, struct err_detail *e)
@@ -88,7 +86,7 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s)
 
 json_t *mail_from_address(struct slice summary)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     if (mime_summary_check(summary) == 0)
         mime_summary_field(summary, MIME_FROM, &b);
     struct slice list = buf_slice(&b);
@@ -97,10 +95,7 @@ json_t *mail_from_address(struct slice summary)
     while (start > 0 && !strchr("< ", list.p[start - 1]))
         start--;
     struct slice address = slice_from(list, start);
-    json_t *text =
-        admin_text(slice_find(address, '@') < address.n && address.n <= CRITERION_MAX ? address : SLICE_LITERAL(""));
-    buf_close(&b);
-    return text;
+    return admin_text(slice_find(address, '@') < address.n && address.n <= CRITERION_MAX ? address : SLICE_LITERAL(""));
 }
 
 void mail_scan_progress(struct admin_call *c, const struct mail_scan *s, const char *what, int64_t *reported_ms)

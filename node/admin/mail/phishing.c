@@ -3,7 +3,6 @@
 #include "base/domain_part.h"
 #include "base/json.h"
 #include "node/admin/common/link_url.h"
-#include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/mail/invitations.h"
 #include "node/admin/mail/mail_tools.h"
@@ -34,7 +33,7 @@ struct report {
 /* A new array, without the expired ones. */
 static json_t *reports_read(const struct admin_call *c, struct slice stored)
 {
-    json_t *all = stored.n ? json_loadb((const char *)stored.p, stored.n, 0, NULL) : NULL;
+    json_t *all = json_parse(stored, 0);
     while (json_array_size(all) > 0 &&
            json_get_int(json_array_get(all, 0), "reported_ms") < admin_now_ms(c) - REPORT_DAYS * DAY_MS)
         json_array_remove(all, 0);
@@ -112,8 +111,7 @@ static int report_store(struct report *r)
         return ERR_UNAVAILABLE;
     (void)store_attribute_get(v, domain, REPORTS, &before);
     json_t *all = admin_own(c, reports_read(c, before));
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        const json_t *old = json_array_get(all, i);
+    JSON_EACH(old, all) {
         if (json_get_int(old, "reported_ms") < admin_now_ms(c) - DAY_MS)
             continue;
         if (has_same(old, r->entry, "from") && has_same(old, r->entry, "subject"))

@@ -49,7 +49,7 @@ json_t *purge_record_get(struct store_view *v, uint64_t id)
     char name[32];
     struct slice stored;
     int rc = store_attribute_get(v, owner_cluster(), name_of(id, name), &stored);
-    return rc ? nullptr : json_loadb((const char *)stored.p, stored.n, 0, nullptr);
+    return rc ? nullptr : json_parse(stored, 0);
 }
 
 struct walk {
@@ -73,10 +73,9 @@ static bool has_expired(const struct walk *w, const json_t *record)
 static bool expired_remove(void *arg, struct slice name, struct slice stored)
 {
     struct walk *w = arg;
-    json_t *record = json_loadb((const char *)stored.p, stored.n, 0, nullptr);
+    json_auto_t *record = json_parse(stored, 0);
     if (has_expired(w, record) || ++w->kept >= RECORDS_MAX)
         attributes_command_add(admin_arena(w->call), w->set, owner_cluster(), name, SLICE_LITERAL(""));
-    json_decref(record);
     return w->set->n_changes < PRUNED_MAX;
 }
 
@@ -127,13 +126,12 @@ bool purge_may_have_removed_users(const struct admin_call *c, const json_t *reco
 static bool missed_add(void *arg, struct slice, struct slice stored)
 {
     struct walk *w = arg;
-    json_t *record = json_loadb((const char *)stored.p, stored.n, 0, nullptr);
+    json_auto_t *record = json_parse(stored, 0);
     const bool is_missed = json_get_int(record, "time_ms") >= w->since_ms;
     if (is_missed && is_visible(w, record))
         admin_note(admin_result(w->call),
                    json_sprintf("A purge ran while the user was removed. To repeat it: mailctl mail purge %s",
                                 json_get_text(record, "criteria")));
-    json_decref(record);
     return is_missed && ++w->kept < PAGE_ROWS;
 }
 
@@ -147,7 +145,7 @@ static bool row_add(void *arg, struct slice name, struct slice stored)
 {
     const struct walk *w = arg;
     json_t *rows = json_object_get(admin_result(w->call), "purges");
-    json_t *record = json_loadb((const char *)stored.p, stored.n, 0, nullptr);
+    json_t *record = json_parse(stored, 0);
     if (is_visible(w, record) && !has_expired(w, record)) {
         json_object_del(record, "domains");
         json_object_del(record, "account");

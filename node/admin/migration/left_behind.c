@@ -52,8 +52,7 @@ static void accept_edit(struct user_edit *e)
     struct buf ids = {0};
     json_t *entries = migration_behind_read(e->view, migration_domain(c), e->account.id, e->user);
     buf_append_str(&ids, json_get_text(e->user, "accepted"));
-    for (size_t i = 0; i < json_array_size(entries); i++) {
-        const json_t *entry = json_array_get(entries, i);
+    JSON_EACH(entry, entries) {
         const char *id = json_get_text(entry, "id");
         if (json_get_bool(admin_result(c), id))
             entry_audit(c, e->account.address, entry);

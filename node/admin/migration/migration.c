@@ -211,7 +211,7 @@ static bool job_update(struct admin_call *c, json_t *job)
         return false;
     }
     if (has_interval || !json_object_get(job, "interval"))
-        migration_number_set(job, "interval", interval);
+        json_set_int(job, "interval", interval);
     if (!migration_names_users(c) && (delivery || !json_object_get(job, "enroll")))
         json_object_set_new(job, "enroll", json_string(delivery ? delivery : MIGRATION_OLD));
     return admin_view(c) && migration_source_take(c, job);
@@ -296,7 +296,7 @@ static void cutover_edit(struct user_edit *e)
     if (json_get_int(e->user, "phase") == PHASE_CUT_OVER)
         return; /* the old mailbox may have been emptied since */
     e->entry.is_staged = false;
-    migration_number_set(e->user, "phase", PHASE_CUTTING_OVER);
+    json_set_int(e->user, "phase", PHASE_CUTTING_OVER);
     json_object_set_new(e->user, "allow_deletions", json_boolean(admin_arg_bool(&e->call->request, "allow_deletions")));
     migration_pass_request(e->user, PASS_LAST);
 }

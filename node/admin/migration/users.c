@@ -97,11 +97,10 @@ static void names_read(struct walk *w)
 static bool account_see(void *arg, const struct store_account *a)
 {
     struct walk *w = arg;
-    json_t *user = migration_user_read(w->view, migration_domain(w->call), a->id, &w->entry);
+    json_auto_t *user = migration_user_read(w->view, migration_domain(w->call), a->id, &w->entry);
     w->visit(w, a, user,
              !w->named || json_object_getn(w->named, (const char *)a->address.p, a->address.n) ||
                  (w->names_everyone && store_everyone_has(w->view, a->id)));
-    json_decref(user);
     return true;
 }
 
@@ -172,7 +171,7 @@ static void select_visit(struct walk *w, const struct store_account *a, const js
         return;
     json_array_append_new(json_object_get(w->result, user ? "enrolled" : "others"), json_integer((json_int_t)a->id));
     if (json_get_int(user, "phase") > PHASE_NEW && !json_get_text(user, "error_code")[0])
-        migration_number_set(w->result, "working", (int64_t)a->id);
+        json_set_int(w->result, "working", (int64_t)a->id);
     if (user && json_get_int(user, "phase") < PHASE_COPIED)
         json_object_set_new(w->result, "uncopied", admin_text(a->address));
     if (user && json_get_int(user, "phase") < PHASE_CUT_OVER)
@@ -237,7 +236,7 @@ static json_t *row_of(const struct walk *w, const struct store_account *a, const
 
 static void count(struct walk *w, const char *key, bool counts)
 {
-    migration_number_set(w->result, key, json_get_int(w->result, key) + counts);
+    json_set_int(w->result, key, json_get_int(w->result, key) + counts);
 }
 
 static bool has_failed(const json_t *user, int64_t awaited)
@@ -304,8 +303,8 @@ static json_t *status_read(struct admin_call *c, enum migration_pass awaited)
     if (!job)
         return NULL;
     replication_now(c->host->services->replication, &now);
-    migration_number_set(admin_result(c), "term", (int64_t)now.term);
-    migration_number_set(admin_result(c), "awaited", awaited);
+    json_set_int(admin_result(c), "term", (int64_t)now.term);
+    json_set_int(admin_result(c), "awaited", awaited);
     json_t *status = scan(c, status_scan);
     if (!status)
         return NULL;
@@ -315,7 +314,7 @@ static json_t *status_read(struct admin_call *c, enum migration_pass awaited)
     const bool has_secret = json_object_get(job, "secret") != NULL;
     json_object_clear(job);
     if (!has_secret) /* an interrupted `cancel`: no pass will run */
-        migration_number_set(status, "pending", 0);
+        json_set_int(status, "pending", 0);
     return status;
 }
 
@@ -346,10 +345,9 @@ static void behind_visit(struct walk *w, const struct store_account *a, const js
     if (!is_named || !(json_get_int(user, "left_behind") || json_get_int(user, "discarded")) ||
         !access_manages(w->view, &w->call->principal, a))
         return;
-    json_t *entries = migration_behind_read(w->view, migration_domain(w->call), a->id, user);
+    json_auto_t *entries = migration_behind_read(w->view, migration_domain(w->call), a->id, user);
     const uint64_t before = w->open_id;
-    for (size_t i = 0; i < json_array_size(entries); i++) {
-        json_t *entry = json_array_get(entries, i);
+    JSON_EACH(entry, entries) {
         json_object_set_new(entry, "user", admin_text(a->address));
         if (json_get_bool(entry, "accepted"))
             continue;
@@ -362,7 +360,6 @@ static void behind_visit(struct walk *w, const struct store_account *a, const js
         json_object_set(w->result, "after", json_object_get(json_array_get(rows, json_array_size(rows) - 1), "user"));
     else if (is_listed(w, a->address, user))
         json_array_extend(rows, entries);
-    json_decref(entries);
 }
 
 static json_t *behind_scan(const struct admin_call *c)

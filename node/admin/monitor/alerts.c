@@ -28,8 +28,7 @@ ADMIN_COROUTINE(alert_list)
     if (!outbox_get(c))
         return;
     json_t *data = alerts_report(c->host->alerts), *channels = json_object_get(data, "channels");
-    for (size_t i = 0; i < json_array_size(channels); i++) {
-        const json_t *channel = json_array_get(channels, i);
+    JSON_EACH(channel, channels) {
         const char *error = json_get_string(channel, "error"), *test_error = json_get_text(channel, "test_error");
         const char *state = error ? " is failing: " : test_error[0] ? " failed its last test: " : "";
         admin_note(data, json_sprintf("Channel: %s (%s)%s%s", json_get_text(channel, "name"),

@@ -361,12 +361,11 @@ struct migration_search {
 static bool migration_note(void *arg, const struct store_domain *d)
 {
     struct migration_search *s = arg;
-    json_t *job = migration_job_read(s->view, d->name);
+    json_auto_t *job = migration_job_read(s->view, d->name);
     if (!job)
         return true;
     admin_note(s->result, json_sprintf("Not checked: a migration is unfinished. See mailctl migration status %.*s",
                                        (int)d->name.n, (const char *)d->name.p));
-    json_decref(job);
     return false;
 }
 

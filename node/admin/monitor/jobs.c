@@ -7,13 +7,12 @@ enum { ASK_MS = 5000 };
 
 static void answer_add(json_t *result, json_t *node, struct slice answer)
 {
-    json_t *rows = answer.n ? json_loadb((const char *)answer.p, answer.n, 0, NULL) : NULL;
+    json_auto_t *rows = json_parse(answer, 0);
     if (!json_is_array(rows))
         json_array_append(json_object_get(result, "unreached"), node);
     for (size_t i = 0; i < json_array_size(rows); i++)
         json_object_set(json_array_get(rows, i), "node", node);
     json_array_extend(json_object_get(result, "jobs"), rows);
-    json_decref(rows);
 }
 
 static void answers_report(struct admin_call *c, struct store_view *v, const struct question *q)

@@ -122,7 +122,7 @@ static json_t *drills_report(struct store_view *v, const struct uptime_query *q)
 static bool report_work(void *arg, struct store_view *v)
 {
     struct report_job *j = arg;
-    struct buf series = {0};
+    AUTO_BUF series = {};
     uptime_store_read(v, &j->query, &series);
     for (unsigned i = 0; i < j->pending.answer_n; i++)
         uptime_series_merge(&series, buf_slice(&j->pending.answers[i].bytes));
@@ -132,7 +132,6 @@ static bool report_work(void *arg, struct store_view *v)
     json_object_set_new(j->result, "server",
                         admin_text(slice_word((struct slice[]){setting_value(v, SETTING_CLIENTS_SERVER)})));
     notes_add(j, v);
-    buf_close(&series);
     return false;
 }
 

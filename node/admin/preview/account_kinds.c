@@ -12,28 +12,24 @@ void preview_overdue_leaver(struct preview *p, const struct store_account *a, bo
 {
     static const struct effect e = {"leaver-deleted", "The leaver's deletion is due: account and mail are deleted now",
                                     "user", "users"};
-    json_t *record = leaver_record_get(p->view, a->id);
+    json_auto_t *record = leaver_record_get(p->view, a->id);
     int64_t delete_ms = json_get_int(record, "delete_ms");
     if (export_is_settled)
         json_object_del(record, "export");
     if (delete_ms && delete_ms <= p->now_ms && !leaver_deletion_obstacle(p->view, a, record))
         preview_add(p, &e, a->address, a->messages, a->used_bytes);
-    json_decref(record);
 }
 
 void preview_meetings(struct preview *p, const struct store_account *a, const struct effect *ordinary,
                       const struct effect *private)
 {
     char when[UTC_TEXT_SIZE];
-    json_t *found = leaver_meetings_list(p->services, a->id, room_get(p->view, a->id, NULL));
+    json_auto_t *found = leaver_meetings_list(p->services, a->id, room_get(p->view, a->id, NULL));
     if (!found)
         p->rows = PREVIEW_ROWS_MAX + 1; /* the preview is incomplete */
-    for (size_t i = 0; i < json_array_size(found); i++) {
-        const json_t *m = json_array_get(found, i);
+    JSON_EACH(m, found)
         preview_add(p, json_get_bool(m, "private") ? private : ordinary,
                     slice_str(utc_text(json_get_int(m, "next_ms"), UTC_MINUTE, when)), 0, 0);
-    }
-    json_decref(found);
 }
 
 static void leave_count(struct preview *p)

@@ -1,4 +1,5 @@
 /* Previews of locks, suspensions and login policies. Compute threads. */
+#include "base/json.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/logins/networks.h"
 #include "node/admin/mail/expiry_rules.h"
@@ -240,13 +241,12 @@ ADMIN_PREVIEW(protocols, protocols_count)
 static void networks_count(struct preview *p)
 {
     struct admin_scope scope;
-    struct buf after = {0};
+    AUTO_BUF after = {};
     if (preview_scope(p, admin_arg_given(p->request, "name") ? "name" : "address", &scope) &&
         scope.owner.kind != OWNER_CLUSTER &&
         !network_limits_change(attribute_value(p->view, scope.owner, NETWORKS_ATTRIBUTE), p->request->args, &after))
         networks_preview_add(p, &(struct attribute_edit){.owner = scope.owner, .value = buf_slice(&after)},
                              scope.owner);
-    buf_close(&after);
 }
 ADMIN_PREVIEW(networks, networks_count)
 
@@ -259,12 +259,11 @@ ADMIN_PREVIEW(app_password_policy, app_password_policy_count)
 static void second_factor_count(struct preview *p)
 {
     const json_t *names = json_object_get(p->request->args, "roles");
-    struct buf words = {0};
+    AUTO_BUF words = {};
     unsigned roles = 0;
     for (size_t i = 0; i < json_array_size(names); i++)
-        roles |= second_factor_word_parse(slice_str(json_string_value(json_array_get(names, i))));
+        roles |= second_factor_word_parse(json_slice_at(names, i));
     second_factor_roles_format(roles, &words);
     edit_count(p, "scope", SECOND_FACTOR_ATTRIBUTE, buf_slice(&words));
-    buf_close(&words);
 }
 ADMIN_PREVIEW(second_factor_policy, second_factor_count)

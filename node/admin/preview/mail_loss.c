@@ -171,15 +171,13 @@ void preview_expiry_rule(struct preview *p, const struct attribute_edit *edit)
 static void rule_count(struct preview *p)
 {
     struct admin_scope scope;
-    struct buf name = {0};
-    struct buf value = {0};
+    AUTO_BUF name = {};
+    AUTO_BUF value = {};
     const json_t *days = json_object_get(p->request->args, "days");
     buf_append_str(&name, EXPIRY_PREFIX);
     if (preview_scope(p, "scope", &scope) && !expiry_mailbox_read(admin_arg_string(p->request, "mailbox"), &name) &&
         (!days || !expiry_days_read(days, &value)))
         preview_expiry_rule(p, &(struct attribute_edit){scope.owner, buf_slice(&name), buf_slice(&value)});
-    buf_close(&name);
-    buf_close(&value);
 }
 ADMIN_PREVIEW(expiry_rule, rule_count)
 

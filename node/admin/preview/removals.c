@@ -83,11 +83,10 @@ static void domain_count(struct preview *p)
     preview_add(p, &e, scope.owner.name, 0, 0);
     if (store_view_format(p->view) < STORE_FORMAT_SAFE_DEFAULTS || store_domain_is_alias(p->view, scope.owner.name))
         return;
-    json_t *found = referrers_of_domain(p->view, p->principal, scope.owner.name);
+    json_auto_t *found = referrers_of_domain(p->view, p->principal, scope.owner.name);
     for (size_t i = 0; i < json_array_size(found); i++)
         if (json_get_slice(json_array_get(found, i), "targets").n > 0)
             preview_add(p, &unlinked, json_get_slice(json_array_get(found, i), "name"), 0, 0);
-    json_decref(found);
 }
 ADMIN_PREVIEW(domain_removal, domain_count)
 

@@ -118,8 +118,8 @@ static void token_add(struct admin_call *c)
         !slot_check(c, token_key(name, key), &t.maker))
         return;
     struct store_view *v = admin_view(c);
-    struct buf grant = {0};
-    struct buf record = {0};
+    AUTO_BUF grant = {};
+    AUTO_BUF record = {};
     if (admin_arg_bool(&c->request, "program") || caller_is_program(v, &c->principal))
         program_mark(&t, by);
     token_generate(name, text);
@@ -132,8 +132,6 @@ static void token_add(struct admin_call *c)
     mem_wipe(text, sizeof text);
     json_object_update_new(admin_result(c), row);
     change_propose(c, slice_str(key), SLICE_LITERAL(""), buf_slice(&record));
-    buf_close(&grant);
-    buf_close(&record);
 }
 
 /* ---- set ---- */
@@ -144,7 +142,7 @@ static void token_set(struct admin_call *c)
     char by[TOKEN_ACTOR_MAX];
     struct slice stored;
     struct token_record t;
-    struct buf record = {0};
+    AUTO_BUF record = {};
     struct slice key = token_key(slice_str(arg(c, "name")), text);
     struct store_view *v = admin_view(c);
     if (!v)
@@ -162,7 +160,6 @@ static void token_set(struct admin_call *c)
         token_record_encode(&t, &record);
         change_propose(c, key, stored, buf_slice(&record));
     }
-    buf_close(&record);
 }
 
 /* ---- list and remove ---- */
@@ -223,7 +220,7 @@ static void token_remove(struct admin_call *c)
 {
     char text[TOKEN_KEY_SIZE];
     struct slice stored;
-    struct buf before = {0};
+    AUTO_BUF before = {};
     struct slice key = token_key(slice_str(arg(c, "name")), text);
     struct store_view *v = admin_view(c);
     if (!v)
@@ -241,7 +238,6 @@ static void token_remove(struct admin_call *c)
         change_propose(c, key, buf_slice(&before), SLICE_LITERAL(""));
     else
         admin_fail(c, ERR_NOTFOUND, LIST_HINT, "no such token: %s", arg(c, "name"));
-    buf_close(&before);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -1,6 +1,7 @@
 /* mailctl user forward. The handler runs on the main loop. */
 #include "node/admin/sieve/forward.h"
 
+#include "base/arena_take.h"
 #include "node/admin/common/commands.h"
 #include "node/admin/common/mail.h"
 #include "node/identity/access/access.h"
@@ -8,13 +9,10 @@
 #include "node/admin/common/list_edit.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
-#include "node/admin/sieve/sieve.h"
 #include "node/transport/delivery/sieve/operator.h"
-#include "node/identity/directory/directory.h"
 #include "node/core/runtime/address.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/sieve/compose_address.h"
-#include "protocol/sieve/sieve.h"
 
 /* The target becomes the argument of a `redirect`, so the compiler must accept it as well as the store. */
 static int target_check(struct arena *a, const char *user, const char *target, struct err_detail *e)
@@ -48,8 +46,7 @@ int forward_targets_parse(struct arena *a, const char *user, const json_t *list,
         if (given && rc == 0 && !admin_targets_have(buf_slice(&joined), slice_str(target)))
             buf_append(&joined, target, strlen(target) + 1);
     }
-    *targets_r = arena_copy(a, buf_slice(&joined));
-    buf_close(&joined);
+    *targets_r = arena_take(a, &joined);
     return rc;
 }
 
@@ -156,7 +153,7 @@ static void targets_edit(struct admin_call *c, struct store_view *v, const struc
     struct arena *arena = admin_arena(c);
     bool exists =
         store_sieve_get(v, &owner->id, &s) == 0 && s.forward && store_forward_get(v, s.forward, &present) == 0;
-    json_t *list = admin_texts(present.targets);
+    json_auto_t *list = admin_texts(present.targets);
     bool valid = list_edit(c, list, json_object_get(c->request.args, "remove"), false, "the targets") &&
                  list_edit(c, list, json_object_get(c->request.args, "add"), true, "the targets");
     int rc = valid ? request_parse(c, v, arena, list, owner, &forward, &e) : 0;
@@ -173,7 +170,6 @@ static void targets_edit(struct admin_call *c, struct store_view *v, const struc
         command->forward_set->only_if_absent = !exists;
         admin_propose_or_retry(c, command, "address", forward_now);
     }
-    json_decref(list);
 }
 
 static bool edits_targets(const struct admin_call *c)

@@ -3,7 +3,6 @@
 #include "base/domain_part.h"
 #include "node/admin/sieve/forward.h"
 #include "node/admin/sieve/script_owner.h"
-#include "node/admin/sieve/sieve.h"
 #include "node/admin/steps.h"
 #include "node/core/runtime/address.h"
 #include "node/identity/access/access_walk.h"
@@ -72,8 +71,8 @@ static void row_add(struct walk *w, struct row r)
 {
     if (w->scan->outside_only && strcmp(r.scope, "local") == 0)
         return;
-    json_t *target = admin_text(slice_first(r.target, TARGET_SHOWN_MAX));
-    json_t *key = json_sprintf("%s %s", r.action, json_string_value(target));
+    json_auto_t *target = admin_text(slice_first(r.target, TARGET_SHOWN_MAX));
+    json_auto_t *key = json_sprintf("%s %s", r.action, json_string_value(target));
     bool is_new = json_object_size(w->listed) <= OWNER_ROWS_MAX && !json_object_get(w->listed, json_string_value(key));
 
     if (is_new && json_object_size(w->listed) == OWNER_ROWS_MAX) {
@@ -91,8 +90,6 @@ static void row_add(struct walk *w, struct row r)
         w->scan->bytes +=
             w->owner.n + json_string_length(target) + (r.source ? r.source->script.name.n : 0) + ROW_BYTES;
     }
-    json_decref(key);
-    json_decref(target);
 }
 
 static void script_enqueue(struct walk *w, const struct store_script *script, bool global)

@@ -383,7 +383,7 @@ void admin_sieve_summarize(const struct admin_call *c, struct store_view *v, uin
     struct store_sieve s;
     struct store_vacation vacation;
     struct store_forward forward;
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     (void)store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_ACCOUNT, .account = account}, &s);
     json_object_update_new(data, json_pack("{s:n, s:n, s:n}", "script", "vacation", "forward"));
@@ -404,7 +404,6 @@ void admin_sieve_summarize(const struct admin_call *c, struct store_view *v, uin
         forward_describe(&forward, &text);
         note_add(data, "Forward: ", buf_slice(&text));
     }
-    buf_close(&text);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

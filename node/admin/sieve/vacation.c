@@ -5,14 +5,12 @@
 #include "node/admin/common/commands.h"
 #include "node/admin/sieve/script_owner.h"
 #include "node/admin/sieve/set_by.h"
-#include "node/admin/sieve/sieve.h"
 #include "node/core/settings/settings.h"
 #include "node/transport/delivery/sieve/operator.h"
 #include "protocol/admin/date.h"
 #include "protocol/admin/duration.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <time.h>
 
 enum { DAY_S = 24 * 3600, DAY_MS = DAY_S * 1000, DATE_TEXT_MAX = 32, YEAR_MIN = 1971, YEAR_MAX = 9998 };
@@ -188,12 +186,10 @@ static void duration_resolve(json_t *fields, const char *name, bool is_end, int6
 static int request_parse(const struct admin_call *c, struct store_vacation *vacation, struct err_detail *e)
 {
     int64_t now_ms = admin_now_ms(c);
-    json_t *fields = json_copy(c->request.args); /* shares its strings with the request */
+    json_auto_t *fields = json_copy(c->request.args); /* shares its strings with the request */
     duration_resolve(fields, "from", false, now_ms);
     duration_resolve(fields, "until", true, now_ms);
-    int rc = vacation_parse(fields, vacation, e);
-    json_decref(fields);
-    return rc;
+    return vacation_parse(fields, vacation, e);
 }
 
 /* Turns the user's current reply into the one that the request asks for. */

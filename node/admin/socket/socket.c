@@ -241,20 +241,14 @@ int admin_listen(const struct admin_host *h, const char *path, struct admin **a_
     return r ? err_set(e, ERR_IO, "admin socket %s: %s", path, uv_strerror(r)) : 0;
 }
 
-static void admin_freed(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
-
 void admin_close(struct admin **ap)
 {
-    struct admin *a = *ap;
-    *ap = NULL;
+    struct admin *a = PTR_TAKE(*ap);
     if (!a)
         return;
     a->closing = true;
     LIST_EACH(item, tmp, &a->connections)
         connection_close(container_of(item, struct admin_connection, item));
     unlink(a->path);
-    uv_close((uv_handle_t *)&a->pipe, admin_freed);
+    uv_close((uv_handle_t *)&a->pipe, loop_free_data);
 }

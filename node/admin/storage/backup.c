@@ -119,8 +119,8 @@ static void outcome_record(struct flow *f, bool damaged)
 {
     struct err_detail why;
     const char *point = flow_arg(f, "point");
-    json_t *last = f->destination.folder ? backup_directory_get(f->services, &f->destination)
-                                         : backup_record_get(f->services, BACKUP_RESULT);
+    json_auto_t *last = f->destination.folder ? backup_directory_get(f->services, &f->destination)
+                                              : backup_record_get(f->services, BACKUP_RESULT);
     bool is_newest = !point || slice_eq(slice_str(point), slice_str(json_get_string(last, "point")));
     if (is_newest && backup_check_record(f->services, &f->destination, damaged, true, &why) != 0 && f->answer)
         flow_note(f, json_pack("s+", "mailctl status may not show this result: ", why.text));
@@ -129,7 +129,6 @@ static void outcome_record(struct flow *f, bool damaged)
                          ? json_sprintf("To write again what is damaged: mailctl backup run %s --verify",
                                         f->destination.folder)
                          : json_string(BACKUP_DAMAGE_ADVICE));
-    json_decref(last);
 }
 
 static void verify_work(struct flow *f)

@@ -18,13 +18,12 @@ void flow_begin_at_source(struct admin_call *c, flow_work *work)
         }
     const char *source = admin_arg_string(&c->request, "source");
     const struct backup_destination d = {c->host->config->name, strcmp(source, SOURCE_BUCKET) == 0 ? NULL : source};
-    json_t *record = d.folder ? backup_directory_get(c->host->services, &d) : NULL;
+    json_auto_t *record = d.folder ? backup_directory_get(c->host->services, &d) : NULL;
     if (d.folder && !record)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl backup sources", "node %s has written no backup to %.200s", d.node,
                    source);
     else
         flow_begin_in(c, d.folder, work, NULL);
-    json_decref(record);
 }
 
 /* On the thread for bulk work, as a network file system may hang. */
@@ -34,8 +33,7 @@ static json_t *sources_scan(const struct admin_call *c)
     json_t *directories = backup_record_get(c->host->services, BACKUP_DIRECTORIES);
     if (flow_has_bucket(c->host->services))
         json_array_append_new(rows, json_pack("{s:s, s:n, s:b}", "source", SOURCE_BUCKET, "node", "readable", true));
-    for (size_t i = 0; i < json_array_size(directories); i++) {
-        const json_t *record = json_array_get(directories, i);
+    JSON_EACH(record, directories) {
         const char *node = json_get_string(record, "node"), *folder = json_get_text(record, "folder");
         const bool readable = slice_eq(slice_str(node), slice_str(c->host->config->name)) && access(folder, R_OK) == 0;
         json_array_append_new(rows, json_pack("{s:s, s:s, s:b}", "source", folder, "node", node, "readable", readable));

@@ -124,7 +124,7 @@ void admin_backup_bucket_explain(const struct services *s, const struct bucket_s
 static void records_add(const struct services *s, json_t *data)
 {
     json_t *rows = json_object_get(data, "backups");
-    json_t *drill = backup_record_get(s, BACKUP_DRILL);
+    json_auto_t *drill = backup_record_get(s, BACKUP_DRILL);
     struct storage_config config = {0};
     struct bucket_state st;
     char bucket[3 * STORAGE_TEXT_SIZE] = "the bucket";
@@ -144,7 +144,6 @@ static void records_add(const struct services *s, json_t *data)
     backup_summary_add(s, data);
     storage_config_close(&config);
     bucket_state_close(&st);
-    json_decref(drill);
 }
 
 static json_t *rows_of(struct store_view *v, struct trail *trail)

@@ -16,11 +16,6 @@ struct run {
     struct err_detail e;
 };
 
-static void run_free(uv_handle_t *timer)
-{
-    mem_free(timer->data);
-}
-
 static void run_done(struct storage_job *job)
 {
     struct run *r = container_of(job, struct run, command.job);
@@ -30,7 +25,7 @@ static void run_done(struct storage_job *job)
         json_decref(r->command.answer);
         admin_fail(r->call, r->status, r->command.hint, "%s", r->e.text[0] ? r->e.text : err_text(r->status));
     }
-    uv_close((uv_handle_t *)&r->timer, run_free);
+    uv_close((uv_handle_t *)&r->timer, loop_free_data);
 }
 
 static void run_work(struct storage_job *job)
@@ -69,8 +64,7 @@ void storage_command_start(struct admin_call *call, storage_work *work, json_t *
                                   : "this node is starting or stopping");
         return;
     }
-    uv_timer_init(&call->host->loop->uv, &r->timer);
-    r->timer.data = r;
+    loop_timer_init(&call->host->loop->uv, &r->timer, r);
     uv_timer_start(&r->timer, run_tick, TICK_MS, TICK_MS);
 }
 

@@ -79,7 +79,7 @@ static int bucket_test(struct storage_command *c, const struct storage_config *c
 static int config_commit(struct storage_command *c, const struct bucket_state *st, const struct storage_config *config,
                          bool moved, bool empty, struct err_detail *e)
 {
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
     storage_config_encode(config, c->services->replication, &stored);
     const uint8_t nobody[sizeof(uint64_t)] = {0};
     const struct bucket_change changes[] = {
@@ -97,9 +97,7 @@ static int config_commit(struct storage_command *c, const struct bucket_state *s
     const size_t n = empty || buf_len(&st->bucket) == 0 ? sizeof changes / sizeof *changes
                      : moved                            ? CHANGES_IF_MOVED
                                                         : CHANGES_ALWAYS;
-    const int rc = bucket_state_write(c->services, changes, n, e);
-    buf_close(&stored);
-    return rc;
+    return bucket_state_write(c->services, changes, n, e);
 }
 
 static int set_work(struct storage_command *c, struct err_detail *e)

@@ -63,7 +63,7 @@ static bool steps_run(struct storage_command *c, const struct storage_config *co
 static int config_read(struct storage_command *c, struct storage_config *config_r, uint64_t *packs_r,
                        struct err_detail *e)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t;
     int rc = store_view_open(c->services->store, &v);
     if (rc)
@@ -72,7 +72,6 @@ static int config_read(struct storage_command *c, struct storage_config *config_
     *packs_r = t.packs;
     rc = t.bucket.n ? storage_config_decode(t.bucket, c->services->replication, config_r, e)
                     : storage_command_no_bucket(c, e);
-    store_view_close(&v);
     return rc;
 }
 

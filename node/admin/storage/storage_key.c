@@ -99,11 +99,10 @@ static bool pack_is_covered(void *arg, const struct store_pack *p)
 static int coverage_check(const struct storage_command *c, struct storage_keys *keys, struct err_detail *e)
 {
     struct coverage coverage = {.keys = keys, .e = e};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(c->services->store, &v))
         return err_set(e, ERR_UNAVAILABLE, "cannot read the metadata store");
     store_pack_each(v, 0, pack_is_covered, &coverage);
-    store_view_close(&v);
     return coverage.status;
 }
 

@@ -137,11 +137,9 @@ static void problems_explain(struct storage_command *c)
 {
     const json_t *problems = json_object_get(c->answer, "problems");
     const json_t *damaged = json_object_get(c->answer, "damaged");
-    for (size_t i = 0; i < json_array_size(problems); i++) {
-        const json_t *p = json_array_get(problems, i);
+    JSON_EACH(p, problems)
         storage_command_note(c, "PROBLEM on %s: %s. %s", json_get_string(p, "node"), json_get_string(p, "text"),
                              json_get_string(p, "advice"));
-    }
     for (size_t i = 0; i < json_array_size(damaged); i++)
         storage_command_note(c, "Missing or corrupt: %s", json_string_value(json_array_get(damaged, i)));
 }
@@ -151,7 +149,7 @@ static int status_work(struct storage_command *c, struct err_detail *e)
     struct census census = {0};
     const struct store_tiering *t = &census.tiering;
     struct cold_claim claim;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     const int rc = store_view_open(c->services->store, &v);
     if (rc)
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
@@ -182,7 +180,6 @@ static int status_work(struct storage_command *c, struct err_detail *e)
     packs_explain(c, v, &census);
     storage_claim_explain(c, &claim);
     problems_explain(c);
-    store_view_close(&v);
     return 0;
 }
 
@@ -192,11 +189,10 @@ static void problem_add(json_t *problems, const struct condition *c)
 {
     if (condition_kinds[c->code].topic != TOPIC_STORAGE)
         return;
-    json_t *shown = problem_json(c, true);
+    json_auto_t *shown = problem_json(c, true);
     json_array_append_new(problems, json_pack("{s:s, s:s, s:s, s:s}", "node", json_get_text(shown, "subject"), "code",
                                               c->code_text, "text", json_get_text(shown, "detail"), "advice",
                                               json_get_text(shown, "advice")));
-    json_decref(shown);
 }
 
 static void nodes_answered(struct task *task)

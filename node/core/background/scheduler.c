@@ -327,8 +327,7 @@ void background_state_free(struct background_job *job)
 
 void background_free(struct background **bp)
 {
-    struct background *b = *bp;
-    *bp = NULL;
+    struct background *b = PTR_TAKE(*bp);
     for (size_t i = b->n; i-- > 0;) {
         if (!b->entries[i].row.is_off && b->entries[i].row.calls.close)
             b->entries[i].row.calls.close(&b->entries[i].job);

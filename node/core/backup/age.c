@@ -16,11 +16,10 @@ static const char modseq_setting[] = "backup.modseq"; /* backup_start.modseq of 
 struct backup_start backup_start_read(const struct services *s)
 {
     struct backup_start start = {0};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v))
         return start;
     start = (struct backup_start){store_modseq_at(v, store_view_index(v)), store_pairings_checksum(v)};
-    store_view_close(&v);
     return start;
 }
 

@@ -8,8 +8,6 @@
 #include "store/ownership.h"
 #include "store/tiering.h"
 
-#include <stdio.h>
-
 enum {
     MINUTE_MS = 60 * 1000,
     HOUR_MS = 3600 * 1000,
@@ -77,15 +75,14 @@ static void progress_read(struct store_view *v, struct bucket_state *st, int64_t
     st->failure = setting_record(v, BACKUP_FAILURE, NULL, NULL);
     st->alive = setting_record(v, BACKUP_ALIVE, NULL, NULL);
     if (st->paused || llabs(now_ms - time_of(st->alive)) > DEAD_MS) {
-        json_decref(st->alive);
-        st->alive = NULL;
+        json_decref(PTR_TAKE(st->alive));
     }
     st->next_ms = next_of(v, st, now_ms);
 }
 
 int bucket_state_read(const struct services *s, struct bucket_state *st_r, struct err_detail *e)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     *st_r = (struct bucket_state){0};
     const int rc = store_view_open(s->store, &v);
     if (rc)
@@ -98,7 +95,6 @@ int bucket_state_read(const struct services *s, struct bucket_state *st_r, struc
     st_r->holds_packs = setting_get(v, TIERING_BACKUP_HOLD).n > 0;
     if (buf_len(&st_r->bucket))
         progress_read(v, st_r, replication_trusted_ms(s->replication));
-    store_view_close(&v);
     return 0;
 }
 

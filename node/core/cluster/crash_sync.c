@@ -26,9 +26,8 @@ struct crash_sync {
 
 static void set_write(struct buf *out)
 {
-    json_t *set = crashes_copy();
+    json_auto_t *set = crashes_copy();
     json_append(out, set, JSON_COMPACT);
-    json_decref(set);
 }
 
 void crash_sync_send(struct questions *all, struct question *q)
@@ -109,7 +108,7 @@ int crash_sync_tick(struct crash_sync *sync)
 
 static double records_count(bool only_blocking)
 {
-    json_t *set = crashes_copy();
+    json_auto_t *set = crashes_copy();
     struct number_map blocks = crash_set_blocks(set, clock_wall_ms());
     unsigned n = 0;
     for (void *it = json_object_iter(set); it; it = json_object_iter_next(set, it)) {
@@ -117,7 +116,6 @@ static double records_count(bool only_blocking)
         n += only_blocking ? crash_record_blocks(record, &blocks) != 0 : !crash_record_is_cleared(record);
     }
     number_map_close(&blocks);
-    json_decref(set);
     return n;
 }
 
@@ -148,6 +146,5 @@ struct crash_sync *crash_sync_new(struct services *s, struct questions *q, struc
 void crash_sync_free(struct crash_sync **sync)
 {
     crash_farewell_set(NULL, NULL);
-    mem_free(*sync);
-    *sync = NULL;
+    mem_free(PTR_TAKE(*sync));
 }

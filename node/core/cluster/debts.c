@@ -42,8 +42,7 @@ void debts_free(struct debts **d)
         buf_close(&(*d)->news);
         pthread_mutex_destroy(&(*d)->lock);
     }
-    mem_free(*d);
-    *d = NULL;
+    mem_free(PTR_TAKE(*d));
 }
 
 /* ---- under the lock ---- */
@@ -153,7 +152,7 @@ void debts_told(struct debts *d, struct slice bytes, int64_t now_ms)
 
 void debts_tick(struct debts *d, uint8_t head, tell_function *tell, void *arg)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     buf_put_u8(&out, head);
     pthread_mutex_lock(&d->lock);
     buf_append_slice(&out, buf_slice(&d->news));
@@ -161,5 +160,4 @@ void debts_tick(struct debts *d, uint8_t head, tell_function *tell, void *arg)
     pthread_mutex_unlock(&d->lock);
     if (buf_len(&out) > 1)
         tell(arg, 0, buf_slice(&out));
-    buf_close(&out);
 }

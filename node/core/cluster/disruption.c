@@ -35,7 +35,7 @@ static bool has_lapsed(const struct disruption *d, struct store_view *v)
 
 int disruption_read(const struct services *s, struct disruption *d)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_member self = {};
     struct replication_now now;
     disruption_close(d);
@@ -57,8 +57,7 @@ int disruption_read(const struct services *s, struct disruption *d)
     }
     disruption_0_8_read(d, v);
     if (!d->kind || has_lapsed(d, v)) {
-        json_decref(d->held);
-        d->held = nullptr;
+        json_decref(PTR_TAKE(d->held));
         d->kind = DISRUPTION_NONE;
     } else if (kinds[d->kind].setting) {
         err_set(&d->why, 0, "a %s is running", kinds[d->kind].title);
@@ -66,7 +65,6 @@ int disruption_read(const struct services *s, struct disruption *d)
         err_set(&d->why, 0, "%s %s", json_get_text(d->held, "name"), kinds[d->kind].title);
     }
     d->is_own = d->held && json_get_u64(d->held, "id") == now.id;
-    store_view_close(&v);
     return 0;
 }
 

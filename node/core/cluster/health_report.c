@@ -152,8 +152,7 @@ static void status_got(struct task *t)
     r->arriving = (struct conditions){};
     r->status = r->asked;
     r->status.conditions = &r->conditions;
-    json_decref(r->data);
-    r->data = NULL;
+    json_decref(PTR_TAKE(r->data));
     r->due_ms = r->status.leader ? clock_beat_ms(clock_steady_ms(), ASK_MS) : 0;
 }
 
@@ -208,6 +207,5 @@ void health_report_free(struct health_report **r)
     json_decref((*r)->data);
     conditions_close(&(*r)->conditions);
     conditions_close(&(*r)->arriving);
-    mem_free(*r);
-    *r = NULL;
+    mem_free(PTR_TAKE(*r));
 }

@@ -47,8 +47,7 @@ void names_free(struct names **n)
         buf_close(&(*n)->news);
         pthread_mutex_destroy(&(*n)->lock);
     }
-    mem_free(*n);
-    *n = NULL;
+    mem_free(PTR_TAKE(*n));
 }
 
 static uint32_t seconds(int64_t ms)
@@ -145,7 +144,7 @@ static bool news_write(struct names *n, int64_t now_ms, struct buf *out)
 
 void names_tick(struct names *n, int64_t now_ms, struct slice head, tell_function *tell, void *arg)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     ENSURE(head.n <= NAMES_HEAD_MAX);
     buf_append_slice(&out, head);
     if (news_write(n, now_ms, &out))
@@ -154,5 +153,4 @@ void names_tick(struct names *n, int64_t now_ms, struct slice head, tell_functio
     uint64_t behind = piece_write(n, now_ms, &out);
     if (behind)
         tell(arg, behind, buf_slice(&out));
-    buf_close(&out);
 }

@@ -130,7 +130,7 @@ unsigned notices_quarantined(struct store *store)
 void notices_find(const struct replication_status *s, struct services *services)
 {
     struct replication_health health;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     const unsigned quarantined = notices_quarantined(services->store);
     if (quarantined)
         condition_add_for(s->conditions, CONDITION_MAIL_QUARANTINED, "cluster", "quarantined messages: %u",
@@ -140,21 +140,19 @@ void notices_find(const struct replication_status *s, struct services *services)
         return;
     members_judge(s, v, health.zones_wanted, s->conditions);
     addresses_find(v, s->conditions);
-    store_view_close(&v);
 }
 
 /* "n1, n2: detail. Advice", or for addresses "detail: a, b. Advice". */
 static json_t *notice_json(const struct condition *c, json_t *subjects)
 {
     const struct condition_kind *k = &condition_kinds[c->code];
-    struct buf names = {};
-    json_t *shown = problem_json(c, true);
+    AUTO_BUF names = {};
+    json_auto_t *shown = problem_json(c, true);
     const char *detail = json_get_text(shown, "detail");
     const bool of_nodes = !k->subjects && strcmp(c->subject, "cluster") != 0;
     for (size_t i = 0; i < json_array_size(subjects); i++)
         buf_printf(&names, "%s%s", i ? ", " : "", json_string_value(json_array_get(subjects, i)));
-    buf_append_byte(&names, 0);
-    const char *list = (const char *)buf_slice(&names).p, *stop = k->advice ? ". " : "";
+    const char *list = buf_terminate(&names), *stop = k->advice ? ". " : "";
     const char *advice = json_get_text(shown, "advice");
     json_t *text = of_nodes      ? json_sprintf("%s: %s%s%s", list, detail, stop, advice)
                    : k->subjects ? json_sprintf("%s: %s%s%s", detail, list, stop, advice)
@@ -162,8 +160,6 @@ static json_t *notice_json(const struct condition *c, json_t *subjects)
     json_t *notice = json_pack("{s:s, s:[], s:o}", "code", k->code, "nodes", "text", text);
     if (of_nodes || k->subjects)
         json_object_set(notice, of_nodes ? "nodes" : k->subjects, subjects);
-    buf_close(&names);
-    json_decref(shown);
     return notice;
 }
 

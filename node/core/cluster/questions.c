@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/list.h"
+#include "base/numbers.h"
 #include "replication/health.h"
 
 enum { LIVES_MS = 2000, OPTIONAL_MS = 100 };
@@ -40,9 +41,8 @@ void question_close(struct question *q)
 static bool member_expect(void *arg, const struct store_member *m)
 {
     struct question *q = arg;
-    for (unsigned i = 0; i < q->without_n; i++)
-        if (q->without[i] == m->id)
-            return true;
+    if (u64_is_among(m->id, q->without, q->without_n))
+        return true;
     if (m->invited_until_ms == 0 && q->answer_n < REPLICATION_MEMBERS_MAX)
         q->answers[q->answer_n++] = (struct question_answer){.node = m->id};
     return true;
@@ -50,12 +50,11 @@ static bool member_expect(void *arg, const struct store_member *m)
 
 static void members_expect(struct questions *all, struct question *q)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     q->answer_n = 0;
     if (store_view_open(all->services->store, &v))
         return;
     store_member_each(v, member_expect, q);
-    store_view_close(&v);
 }
 
 static void optional_mark(struct questions *all, struct question *q)
@@ -85,8 +84,7 @@ static void open_check(struct open *o)
 /* bytes NULL: it will answer. */
 static void answer_take(struct questions *all, uint64_t serial, uint64_t node, const struct slice *bytes)
 {
-    LIST_EACH(it, tmp, &all->open) {
-        struct open *o = container_of(it, struct open, item);
+    LIST_EACH_OF(struct open, o, &all->open, item) {
         if (o->serial != serial)
             continue;
         for (unsigned i = 0; i < o->question->answer_n; i++) {
@@ -116,13 +114,12 @@ static void answerer_run(struct questions *all, uint64_t member, uint64_t serial
 
 static void question_tell(struct questions *all, uint64_t serial, enum question_kind kind, struct slice ask)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     buf_put_u8(&out, TELL_QUESTION);
     buf_put_u64(&out, serial);
     buf_put_u8(&out, (uint8_t)kind);
     buf_append_slice(&out, ask);
     replication_tell(all->services->replication, 0, buf_slice(&out));
-    buf_close(&out);
 }
 
 void questions_announce(struct questions *all, enum question_kind kind, struct slice ask)
@@ -157,12 +154,11 @@ void questions_ask(struct questions *all, struct question *q)
 static void answer_tell(struct replication *r, uint64_t member, enum tell_kind kind, uint64_t serial,
                         struct slice bytes)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     buf_put_u8(&out, (uint8_t)kind);
     buf_put_u64(&out, serial);
     buf_append_slice(&out, bytes);
     replication_tell(r, member, buf_slice(&out));
-    buf_close(&out);
 }
 
 void asked_answer(struct asked **ap, struct slice answer)
@@ -257,6 +253,5 @@ void questions_free(struct questions **all)
         return;
     LIST_EACH(it, tmp, &(*all)->open)
         mem_free(container_of(it, struct open, item));
-    mem_free(*all);
-    *all = NULL;
+    mem_free(PTR_TAKE(*all));
 }

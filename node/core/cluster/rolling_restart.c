@@ -8,8 +8,6 @@
 #include "node/core/config/machine.h"
 #include "node/core/runtime/installed.h"
 
-#include <stdlib.h>
-
 #define FIRST_RELEASE "0.8" /* that can run beside this one */
 
 enum { WAIT_MS = 2000 };

@@ -15,7 +15,7 @@ bool secret_is_sealed(struct slice s)
 
 void secret_seal(struct replication *r, const char *setting, struct slice secret, struct buf *out)
 {
-    struct buf sealed = {0};
+    AUTO_BUF sealed = {};
     if (secret_is_sealed(secret)) {
         buf_append_slice(out, secret);
         return;
@@ -23,38 +23,32 @@ void secret_seal(struct replication *r, const char *setting, struct slice secret
     replication_seal(r, slice_str(setting), secret, &sealed);
     buf_append_str(out, prefix);
     base64url_encode(buf_slice(&sealed), out);
-    buf_close(&sealed);
 }
 
 int secret_open(struct replication *r, const char *setting, struct slice sealed, struct buf *out)
 {
-    struct buf raw = {0};
+    AUTO_BUF raw = {};
     int rc = secret_is_sealed(sealed) ? base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw)
                                       : ERR_CORRUPT;
     if (rc == 0)
         rc = replication_open(r, slice_str(setting), buf_slice(&raw), out);
-    buf_close(&raw);
     return rc == ERR_UNAVAILABLE ? rc : rc ? ERR_CORRUPT : 0;
 }
 
 int secret_open_with(struct slice keys, struct slice setting, struct slice sealed, struct buf *out)
 {
-    struct buf raw = {0};
+    AUTO_BUF raw = {};
     bool is_open = secret_is_sealed(sealed) &&
                    base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) == 0 &&
                    replication_open_with(keys, setting, buf_slice(&raw), out) == 0;
-    buf_close(&raw);
     return is_open ? 0 : ERR_CORRUPT;
 }
 
 bool secret_has_current_key(struct replication *r, struct slice sealed)
 {
-    struct buf raw = {0};
-    bool same = secret_is_sealed(sealed) &&
-                base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) == 0 &&
-                replication_has_current_key(r, buf_slice(&raw));
-    buf_close(&raw);
-    return same;
+    AUTO_BUF raw = {};
+    return secret_is_sealed(sealed) && base64url_decode(slice_from(sealed, sizeof prefix - 1), SECRET_MAX, &raw) == 0 &&
+           replication_has_current_key(r, buf_slice(&raw));
 }
 
 typedef int secret_change(struct replication *r, const char *setting, struct slice value, struct buf *out);

@@ -25,8 +25,7 @@ void secrets_free(struct secrets **s)
         pthread_mutex_destroy(&(*s)->lock);
         mem_wipe(*s, sizeof **s);
     }
-    mem_free(*s);
-    *s = NULL;
+    mem_free(PTR_TAKE(*s));
 }
 
 static void old_drop(struct secrets *s, int64_t now_ms)

@@ -1,6 +1,7 @@
 #include "node/core/cluster/setting.h"
 
 #include "base/err.h"
+#include "base/json.h"
 #include "store/binary.h"
 
 #include <stdio.h>
@@ -20,8 +21,7 @@ struct slice setting_of_member(struct store_view *v, uint64_t member, const char
 
 uint64_t setting_get_number(struct store_view *v, const char *name, uint64_t max)
 {
-    uint64_t n;
-    return slice_u64(setting_get(v, name), max, &n) == 0 ? n : 0;
+    return slice_u64_or(setting_get(v, name), max, 0);
 }
 
 json_t *setting_record(struct store_view *v, const char *name, struct arena *a, struct slice *stored_r)
@@ -29,7 +29,7 @@ json_t *setting_record(struct store_view *v, const char *name, struct arena *a, 
     const struct slice value = setting_get(v, name);
     if (stored_r)
         *stored_r = value.n ? arena_copy(a, value) : value;
-    return value.n ? json_loadb((const char *)value.p, value.n, 0, NULL) : NULL;
+    return json_parse(value, 0);
 }
 
 void setting_command_add(struct setting_command *s, const char *name, struct slice value)

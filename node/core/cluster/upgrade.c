@@ -30,7 +30,7 @@ struct upgrade upgrade_look(const struct replication_status *s)
 
 void upgrade_waits_tell(const struct replication_status *s, bool is_current, char *out, size_t n)
 {
-    struct buf names = {};
+    AUTO_BUF names = {};
     bool too_old = false, silent = false, refused = false;
     for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
         const bool is_too_old = condition_set_has(&m->has, CONDITION_TOO_OLD), runs = m->reachable || is_too_old;
@@ -60,7 +60,6 @@ void upgrade_waits_tell(const struct replication_status *s, bool is_current, cha
     else if (buf_len(&names))
         snprintf(out, n, "the upgrade from data format %u waits for %.*s: %s", s->format, (int)buf_len(&names),
                  (const char *)buf_slice(&names).p, advice);
-    buf_close(&names);
 }
 
 void upgrade_tell(const struct replication_status *s, char *out, size_t n)

@@ -1,5 +1,6 @@
 #include "node/core/command/command.h"
 
+#include "store/binary.h"
 #include "store/command.pb-c.h"
 
 static Merlion__UidRange **ranges(struct arena *a, const struct uid_set *set, size_t *n_r)
@@ -25,8 +26,7 @@ static char **texts(struct arena *a, const struct slice *in, unsigned n)
 
 Merlion__Body *command_body_pack(struct arena *a, const struct command_body *in)
 {
-    Merlion__Body *b = arena_alloc(a, sizeof *b);
-    merlion__body__init(b);
+    Merlion__Body *b = PROTO_NEW(a, Body, body);
     b->hash = (ProtobufCBinaryData){BODY_HASH_SIZE, (uint8_t *)in->hash->b};
     b->size = in->size;
     b->summary = (ProtobufCBinaryData){in->summary.n, (uint8_t *)in->summary.p};
@@ -90,8 +90,7 @@ static void pack_append(struct arena *a, Merlion__Command *c, const struct write
     op->messages = arena_alloc(a, w->message_n * sizeof *op->messages);
     for (unsigned i = 0; i < w->message_n; i++) {
         const struct write_message *in = &w->messages[i];
-        Merlion__AppendMessage *m = op->messages[i] = arena_alloc(a, sizeof *m);
-        merlion__append_message__init(m);
+        Merlion__AppendMessage *m = op->messages[i] = PROTO_NEW(a, AppendMessage, append_message);
         m->body = command_body_pack(a, &p->bodies[i]);
         m->flags = in->flags;
         m->n_keywords = in->keyword_n;
@@ -192,8 +191,7 @@ static void pack_notes(struct arena *a, Merlion__Command *c, const struct write 
     op->n_notes = w->note_n;
     op->notes = arena_alloc(a, (w->note_n + 1) * sizeof *op->notes);
     for (unsigned i = 0; i < w->note_n; i++) {
-        Merlion__Note *n = op->notes[i] = arena_alloc(a, sizeof *n);
-        merlion__note__init(n);
+        Merlion__Note *n = op->notes[i] = PROTO_NEW(a, Note, note);
         n->name = arena_str(a, w->notes[i].name);
         n->value = (ProtobufCBinaryData){w->notes[i].value.n, (uint8_t *)(uintptr_t)w->notes[i].value.p};
         n->gone = w->notes[i].gone;

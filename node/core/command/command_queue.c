@@ -2,6 +2,7 @@
 
 #include "node/core/runtime/address.h"
 #include "protocol/backend_delivery.h"
+#include "store/binary.h"
 #include "store/quarantine.h"
 
 #include <stdio.h>
@@ -38,8 +39,7 @@ static int routed_order(const void *a, const void *b)
 
 static Merlion__QueueRecipient *recipient_pack(struct arena *a, const struct foreign_recipient *in)
 {
-    Merlion__QueueRecipient *r = arena_alloc(a, sizeof *r);
-    merlion__queue_recipient__init(r);
+    Merlion__QueueRecipient *r = PROTO_NEW(a, QueueRecipient, queue_recipient);
     r->address = arena_str(a, in->address);
     r->orcpt = arena_str(a, in->orcpt);
     r->notify = in->notify;
@@ -52,8 +52,7 @@ static Merlion__QueueRecipient *recipient_pack(struct arena *a, const struct for
 /* Recipients first … first + n - 1 go to one destination. */
 static Merlion__QueueLeg *leg_pack(struct arena *a, const struct routed *first, size_t n)
 {
-    Merlion__QueueLeg *l = arena_alloc(a, sizeof *l);
-    merlion__queue_leg__init(l);
+    Merlion__QueueLeg *l = PROTO_NEW(a, QueueLeg, queue_leg);
     l->destination = first->destination;
     l->recipients = arena_alloc(a, n * sizeof(*l->recipients));
     for (size_t i = 0; i < n; i++)
@@ -79,8 +78,7 @@ static void legs_pack(struct arena *a, const struct foreign_recipient *recipient
 
 void command_lease_set(struct arena *a, Merlion__Enqueue *e, uint64_t node, uint64_t boot, int64_t until_ms)
 {
-    e->lease = arena_alloc(a, sizeof *e->lease);
-    merlion__queue_holder__init(e->lease);
+    e->lease = PROTO_NEW(a, QueueHolder, queue_holder);
     e->lease->node = node;
     e->lease->boot = boot;
     e->lease->until_ms = until_ms;
@@ -96,8 +94,7 @@ Merlion__Enqueue *command_enqueue_pack(struct arena *a, const struct write *w)
                  {offsetof(struct write, binary), QUEUE_BINARY},
                  {offsetof(struct write, ret_full), QUEUE_RET_FULL},
                  {offsetof(struct write, ret_headers), QUEUE_RET_HEADERS}};
-    Merlion__Enqueue *e = arena_alloc(a, sizeof *e);
-    merlion__enqueue__init(e);
+    Merlion__Enqueue *e = PROTO_NEW(a, Enqueue, enqueue);
     legs_pack(a, w->foreign, w->foreign_n, e);
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (*(const bool *)((const char *)w + flags[i].field))
@@ -114,8 +111,7 @@ Merlion__Enqueue *command_enqueue_pack(struct arena *a, const struct write *w)
 Merlion__Waiting *command_waiting_pack(struct arena *a, const struct write *w, const struct foreign_recipient *named,
                                        size_t n, int64_t expires_ms)
 {
-    Merlion__Waiting *waiting = arena_alloc(a, sizeof *waiting);
-    merlion__waiting__init(waiting);
+    Merlion__Waiting *waiting = PROTO_NEW(a, Waiting, waiting);
     if (n == 0)
         return waiting;
     struct write local = *w;

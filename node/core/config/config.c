@@ -1,6 +1,7 @@
 #include "node/core/config/internal.h"
 
 #include "base/escape.h"
+#include "base/json.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "node/core/config/keys.h"
@@ -172,9 +173,7 @@ static int trusted_set(struct parse *p, struct listener_config *l, const char *v
 {
     struct slice rest = slice_str(value);
     while (rest.n) {
-        size_t n = 0;
-        while (n < rest.n && rest.p[n] != ' ' && rest.p[n] != ',')
-            n++;
+        size_t n = slice_cspan(rest, " ,");
         struct slice one = slice_first(rest, n);
         rest = slice_from(rest, n + 1);
         if (one.n == 0)
@@ -409,11 +408,8 @@ int config_load(const char *path, struct config **c_r, struct err_detail *e)
 struct config *config_from_description(json_t *description)
 {
     struct config *c = mem_zalloc(sizeof *c);
-    const char *id;
-    json_t *value;
     defaults(c);
-    json_object_foreach(description, id, value)
-    {
+    JSON_EACH_MEMBER(id, value, description) {
         char section[CONFIG_ID_MAX];
         const struct config_key *k = config_key_of_id(id, section);
         if (k && json_string_length(value) > 0)
@@ -424,8 +420,7 @@ struct config *config_from_description(json_t *description)
 
 void config_free(struct config **cp)
 {
-    struct config *c = *cp;
-    *cp = NULL;
+    struct config *c = PTR_TAKE(*cp);
     if (!c)
         return;
     char *texts[] = {c->path,

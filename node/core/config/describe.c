@@ -84,13 +84,11 @@ static void value_write(const struct config_key *k, const void *section, struct 
 static void key_describe(const struct config_key *k, const char *name, const void *section, json_t *description)
 {
     char id[CONFIG_ID_MAX];
-    struct buf value = {0};
+    AUTO_BUF value = {};
     (void)snprintf(id, sizeof id, "[%.*s%s%s] %s", (int)strcspn(k->section, " "), k->section, name ? " " : "",
                    name ? name : "", k->name);
     value_write(k, section, &value);
-    buf_append_byte(&value, 0);
-    json_object_set_new(description, id, json_string((const char *)buf_slice(&value).p));
-    buf_close(&value);
+    json_object_set_new(description, id, json_string(buf_terminate(&value)));
 }
 
 json_t *config_describe(const struct config *c)

@@ -52,10 +52,8 @@ int socket_address_parse(struct slice text, char *address, size_t address_n, uin
         host = slice_make(host.p + 1, host.n - 2);
     else if (slice_find(host, ':') < host.n)
         return ERR_INVALID; /* IPv6 needs its brackets */
-    if (host.n == 0 || host.n >= address_n)
+    if (host.n == 0 || !slice_copy(address, address_n, host))
         return ERR_INVALID;
-    memcpy(address, host.p, host.n);
-    address[host.n] = 0;
     uint8_t scratch[16];
     if (inet_pton(AF_INET6, address, scratch) != 1 && (brackets || inet_pton(AF_INET, address, scratch) != 1))
         return ERR_INVALID;

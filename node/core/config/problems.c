@@ -2,9 +2,9 @@
 #include "node/core/config/internal.h"
 
 #include "base/escape.h"
+#include "base/format.h"
 #include "base/mem.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 struct config_key_line {
@@ -66,11 +66,8 @@ void config_report(struct config *c, enum config_severity severity, unsigned lin
         return;
     }
     char text[700];
-    va_list ap;
-    va_start(ap, format);
-    vsnprintf(text, sizeof text, format, ap);
-    va_end(ap);
-    struct buf shown = {0};
+    FORMAT_ARGUMENTS(text, format);
+    AUTO_BUF shown = {};
     escape_text(slice_str(text), ESCAPE_LINE, &shown);
 
     c->problems = mem_realloc(c->problems, (c->problem_n + 1) * sizeof c->problems[0]);
@@ -78,7 +75,6 @@ void config_report(struct config *c, enum config_severity severity, unsigned lin
     for (; at > 0 && line && (c->problems[at - 1].line == 0 || c->problems[at - 1].line > line); at--)
         c->problems[at] = c->problems[at - 1];
     c->problems[at] = (struct config_problem){severity, line, mem_strndup(buf_slice(&shown))};
-    buf_close(&shown);
 }
 
 /* "FILE:LINE: ", which the message about an unreadable file does not need. */

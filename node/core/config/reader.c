@@ -98,8 +98,7 @@ static void section_read(struct ini_reader *r, struct slice line)
         config_report(r->config, CONFIG_WARNING, r->line, "the text after ] is ignored");
     snprintf(r->section, sizeof r->section, "%.*s", (int)name.n, (const char *)name.p);
     r->section_line = r->line;
-    mem_free(r->name);
-    r->name = NULL;
+    mem_free(PTR_TAKE(r->name));
 }
 
 /* A data directory may have been created with a no-break space in its name. Without it, the node would start empty. */
@@ -144,11 +143,7 @@ static void statement_read(struct ini_reader *r, struct slice line, bool indente
 /* A line ends with LF, CRLF or CR. */
 static struct slice line_take(struct slice *rest)
 {
-    size_t n = 0;
-    while (n < rest->n && rest->p[n] != '\n' && rest->p[n] != '\r')
-        n++;
-    struct slice line = slice_first(*rest, n);
-    *rest = slice_from(*rest, n);
+    struct slice line = slice_take(rest, slice_cspan(*rest, "\r\n"));
     *rest = slice_from(*rest, slice_istarts(*rest, SLICE_LITERAL("\r\n")) ? 2 : 1);
     return line;
 }
@@ -202,11 +197,10 @@ static int file_read(struct config *c, struct buf *text)
 int config_read(struct config *c, void (*each)(void *arg, const struct config_entry *entry), void *arg)
 {
     struct ini_reader reader = {.config = c, .each = each, .arg = arg};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     int r = file_read(c, &text);
     if (r == 0)
         r = lines_read(&reader, buf_slice(&text));
     mem_free(reader.name);
-    buf_close(&text);
     return r;
 }

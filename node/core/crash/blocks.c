@@ -129,7 +129,7 @@ static bool message_resolve(struct store_view *v, json_t *record)
 
 void crashes_refresh(struct store *store)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     bool has_changed = false;
     if (version == 0 || store_view_open(store, &v))
         return;
@@ -138,7 +138,6 @@ void crashes_refresh(struct store *store)
         if (!crash_record_is_cleared(json_object_iter_value(it)))
             has_changed |= message_resolve(v, json_object_iter_value(it));
     change_end(has_changed);
-    store_view_close(&v);
 }
 
 /* ---- the file ---- */

@@ -63,22 +63,20 @@ json_t *crash_set_sorted(json_t *set)
 /* Clearing must not push a record over the limit, or it would come back from another node. */
 static void trim(json_t *set)
 {
-    json_t *sorted = crash_set_sorted(set);
+    json_auto_t *sorted = crash_set_sorted(set);
     size_t bytes = strlen("{}");
-    for (size_t i = 0; i < json_array_size(sorted); i++) {
-        const json_t *record = json_array_get(sorted, i);
+    JSON_EACH(record, sorted) {
         const char *id = json_get_text(record, "id");
         bytes += strlen("\"\":,") + strlen(id) + json_dumpb(record, NULL, 0, JSON_COMPACT) +
                  (crash_record_is_cleared(record) ? 0 : strlen(",\"cleared\":true"));
         if (bytes > CRASH_SET_BYTES_MAX)
             json_object_del(set, id);
     }
-    json_decref(sorted);
 }
 
 bool crash_set_merge(json_t *set, json_t *other)
 {
-    json_t *before = json_deep_copy(set);
+    json_auto_t *before = json_deep_copy(set);
     for (void *it = json_object_iter(other); it; it = json_object_iter_next(other, it)) {
         json_t *record = json_deep_copy(json_object_iter_value(it));
         const char *id = json_get_text(record, "id");
@@ -89,9 +87,7 @@ bool crash_set_merge(json_t *set, json_t *other)
         json_decref(record);
     }
     trim(set);
-    bool has_changed = !json_equal(before, set);
-    json_decref(before);
-    return has_changed;
+    return !json_equal(before, set);
 }
 
 /* ---- blocks ---- */
@@ -124,7 +120,7 @@ static bool points_to_storage(const json_t *record)
 {
     const json_t *frames = json_object_get(record, "backtrace");
     for (size_t i = 0; i < json_array_size(frames); i++)
-        if (slice_istarts(slice_str(json_string_value(json_array_get(frames, i))), SLICE_LITERAL("liblmdb.")))
+        if (slice_istarts(json_slice_at(frames, i), SLICE_LITERAL("liblmdb.")))
             return true;
     return strcmp(json_get_text(record, "cause"), "SIGBUS") == 0;
 }

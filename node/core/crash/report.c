@@ -53,7 +53,7 @@ static json_t *serving_json(const json_t *row)
                  {"hash", "on message ", 12},
                  {"scripts_of", "in the Sieve scripts of ", 400},
                  {"peer", "a frame from ", 80}};
-    struct buf b = {0};
+    AUTO_BUF b = {};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         const char *value = json_get_text(row, words[i].key);
         if (value[0])
@@ -61,9 +61,7 @@ static json_t *serving_json(const json_t *row)
     }
     if (buf_len(&b) == 0)
         buf_append_str(&b, "no request");
-    json_t *text = json_stringn((const char *)buf_slice(&b).p, buf_len(&b));
-    buf_close(&b);
-    return text;
+    return json_stringn((const char *)buf_slice(&b).p, buf_len(&b));
 }
 
 static json_t *row_json(struct store_view *v, const json_t *record, const struct number_map *blocks)

@@ -3,20 +3,18 @@
 #include "base/mem.h"
 #include "protocol/mime/idn.h"
 #include "store/domain_place.h"
-#include "store/domains.h"
 #include "store/subaddress.h"
 
 #include <stdio.h>
 
 static const char *form_write(struct slice in, enum idn_form form, char out[ADDRESS_TEXT_MAX])
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (in.n < ADDRESS_TEXT_MAX && !idn_is_ascii(in))
         idn_form_write(in, form, &text);
     struct slice s = buf_len(&text) > 0 && buf_len(&text) < ADDRESS_TEXT_MAX ? buf_slice(&text) : in;
     (void)snprintf(out, ADDRESS_TEXT_MAX, "%.*s", (int)slice_first(s, ADDRESS_TEXT_MAX).n,
                    s.n ? (const char *)s.p : "");
-    buf_close(&text);
     return out;
 }
 
@@ -27,14 +25,12 @@ const char *address_ascii(struct slice in, char out[ADDRESS_TEXT_MAX])
 
 static bool name_exists(struct store_view *v, const char *address)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_account account;
     struct slice name;
     struct slice targets;
-    bool exists = store_address_form(&arena, slice_str(address), &name) &&
-                  (store_account_find(v, name, &account) == 0 || store_alias_find(v, name, &targets) == 0);
-    arena_close(&arena);
-    return exists;
+    return store_address_form(&arena, slice_str(address), &name) &&
+           (store_account_find(v, name, &account) == 0 || store_alias_find(v, name, &targets) == 0);
 }
 
 /* RFC 5233: user+detail. */
@@ -55,13 +51,10 @@ static bool form_find(struct store_view *v, struct slice in, bool (*exists)(stru
 
 static bool domain_is_local(struct store_view *v, const char *address)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice domain;
     const char *at = strrchr(address, '@');
-    bool local =
-        at && store_domain_form(&arena, slice_str(at + 1), &domain) && store_domain_place(v, domain) == DOMAIN_HERE;
-    arena_close(&arena);
-    return local;
+    return at && store_domain_form(&arena, slice_str(at + 1), &domain) && store_domain_place(v, domain) == DOMAIN_HERE;
 }
 
 static const char *spelling_find(struct store_view *v, struct slice in, enum idn_form otherwise,

@@ -15,13 +15,11 @@ struct source_request {
 
 bool body_is_cold(struct services *s, const struct body_hash *hash)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content c;
     if (store_view_open(s->store, &v) != 0)
         return false;
-    bool cold = store_content_get(v, hash, &c) == 0 && c.pack;
-    store_view_close(&v);
-    return cold;
+    return store_content_get(v, hash, &c) == 0 && c.pack;
 }
 
 static void request_done(struct task *t);

@@ -34,8 +34,7 @@ struct budget *budget_new(uint64_t octets)
 
 void budget_free(struct budget **bp)
 {
-    struct budget *b = *bp;
-    *bp = NULL;
+    struct budget *b = PTR_TAKE(*bp);
     if (!b)
         return;
     pthread_mutex_destroy(&b->lock);
@@ -73,11 +72,9 @@ static void count(struct budget *b, struct budget_claim *c, uint64_t more, uint6
 static struct budget_claim *largest_claim(struct holder *h)
 {
     struct budget_claim *most = NULL;
-    LIST_EACH(it, tmp, &h->claims) {
-        struct budget_claim *c = container_of(it, struct budget_claim, link);
+    LIST_EACH_OF(struct budget_claim, c, &h->claims, link)
         if (!c->kept && c->octets > 0 && (!most || c->octets > most->octets))
             most = c;
-    }
     return most;
 }
 

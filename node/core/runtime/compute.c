@@ -184,8 +184,7 @@ void compute_submit(struct compute *c, struct compute_job *job)
 
 void compute_free(struct compute **cp)
 {
-    struct compute *c = *cp;
-    *cp = NULL;
+    struct compute *c = PTR_TAKE(*cp);
     if (!c)
         return;
     pthread_mutex_lock(&c->lock);

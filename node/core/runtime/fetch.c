@@ -3,7 +3,6 @@
 
 #include "base/inside.h"
 #include "base/mem.h"
-#include "base/task.h"
 #include "base/url.h"
 
 #include <openssl/err.h>

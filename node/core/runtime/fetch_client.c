@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/task.h"
+#include "io/loop.h"
 
 struct watched_socket {
     struct list link;
@@ -40,15 +41,10 @@ static void socket_ready(uv_poll_t *poll, int status, int events)
           (events & UV_READABLE ? CURL_CSELECT_IN : 0) | (events & UV_WRITABLE ? CURL_CSELECT_OUT : 0));
 }
 
-static void socket_closed(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
-
 static void socket_unwatch(struct watched_socket *s)
 {
     list_remove(&s->link);
-    uv_close((uv_handle_t *)&s->poll, socket_closed);
+    uv_close((uv_handle_t *)&s->poll, loop_free_data);
 }
 
 /* NULL if the kernel refuses. The request then ends at its deadline; an error for libcurl would end all requests. */
@@ -89,8 +85,7 @@ static int socket_changed(CURL *easy, curl_socket_t fd, int what, void *client, 
  * reporting a change. epoll has forgotten the descriptor by then, so it is registered again. */
 void fetch_client_socket_opened(struct fetch_client *c, int fd)
 {
-    LIST_EACH(it, next, &c->sockets) {
-        struct watched_socket *s = container_of(it, struct watched_socket, link);
+    LIST_EACH_OF(struct watched_socket, s, &c->sockets, link) {
         if (s->fd == fd) {
             uv_poll_stop(&s->poll);
             uv_poll_start(&s->poll, s->events, socket_ready);
@@ -127,8 +122,7 @@ struct fetch_client *fetch_client_new(uv_loop_t *loop)
         mem_lacking(0);
     list_init(&c->transfers);
     list_init(&c->sockets);
-    uv_timer_init(loop, &c->timer);
-    c->timer.data = c;
+    loop_timer_init(loop, &c->timer, c);
     curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, socket_changed);
     curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c);
     curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, timer_changed);
@@ -136,15 +130,9 @@ struct fetch_client *fetch_client_new(uv_loop_t *loop)
     return c;
 }
 
-static void timer_closed(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
-
 void fetch_client_free(struct fetch_client **client)
 {
-    struct fetch_client *c = *client;
-    *client = NULL;
+    struct fetch_client *c = PTR_TAKE(*client);
     if (!c)
         return;
     LIST_EACH(it, next, &c->transfers)
@@ -153,5 +141,5 @@ void fetch_client_free(struct fetch_client **client)
     c->multi = NULL;
     LIST_EACH(it, next, &c->sockets)
         socket_unwatch(container_of(it, struct watched_socket, link));
-    uv_close((uv_handle_t *)&c->timer, timer_closed);
+    uv_close((uv_handle_t *)&c->timer, loop_free_data);
 }

@@ -17,8 +17,7 @@ static void address_append(struct buf *list, const char *address)
 static void lookup_end(struct fetch_transfer *t, struct buf *list, const char *why)
 {
     if (buf_len(list)) {
-        buf_append_byte(list, 0);
-        fetch_connect(t, (const char *)buf_slice(list).p);
+        fetch_connect(t, buf_terminate(list));
     } else {
         struct err_detail e;
         err_set(&e, 0, "DNS lookup failed: %s", why);

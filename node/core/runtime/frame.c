@@ -144,8 +144,7 @@ int frame_wait_until(struct frame *f, int64_t deadline_ms)
     if (left_ms <= 0)
         return ERR_TIMEOUT;
     if (!f->timer.data) {
-        uv_timer_init(&f->loop->uv, &f->timer);
-        f->timer.data = f;
+        loop_timer_init(&f->loop->uv, &f->timer, f);
         list_init(&f->sleeping);
     }
     if (f->sleepers)

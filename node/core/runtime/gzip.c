@@ -40,8 +40,7 @@ void gzip_stream_free(struct gzip_stream **s)
 {
     if (*s)
         deflateEnd(&(*s)->z);
-    mem_free(*s);
-    *s = NULL;
+    mem_free(PTR_TAKE(*s));
 }
 
 void gzip_compress(struct slice in, struct buf *out)

@@ -38,7 +38,7 @@ static bool succeeds(pid_t pid)
 static void output_read(int output, struct err_detail *output_r)
 {
     char text[OUTPUT_MAX];
-    struct buf line = {0};
+    AUTO_BUF line = {};
     ssize_t n = pread(output, text, sizeof text, 0);
     for (ssize_t i = 0; i < n; i++)
         if (text[i] == '\n')
@@ -48,7 +48,6 @@ static void output_read(int output, struct err_detail *output_r)
     while (!utf8_valid(kept))
         kept.n--;
     err_set(output_r, 0, "%.*s", (int)kept.n, (const char *)kept.p);
-    buf_close(&line);
 }
 
 int installed_run(const char *option, const char *config, struct err_detail *output_r)

@@ -40,8 +40,7 @@ void known_table_free(struct known_table **t)
         mem_free(p->entries);
         pthread_mutex_destroy(&p->lock);
     }
-    mem_free(*t);
-    *t = NULL;
+    mem_free(PTR_TAKE(*t));
 }
 
 /* The name's own entry, or the one that it may take: an empty one, or what ends first. */

@@ -26,8 +26,7 @@ void lanes_free(struct lanes **l)
 {
     if (*l)
         pthread_mutex_destroy(&(*l)->lock);
-    mem_free(*l);
-    *l = NULL;
+    mem_free(PTR_TAKE(*l));
 }
 
 bool lanes_enter(struct lanes *l, struct ticket *t)
@@ -48,8 +47,7 @@ void lanes_leave(struct lanes *l, struct ticket *t)
 {
     pthread_mutex_lock(&l->lock);
     list_remove(&t->link);
-    LIST_EACH(it, next, &l->buckets[t->account % BUCKETS]) {
-        struct ticket *other = container_of(it, struct ticket, link);
+    LIST_EACH_OF(struct ticket, other, &l->buckets[t->account % BUCKETS], link) {
         if (other->account == t->account && other->waits) {
             other->waits = false;
             task_post(other->home, &other->task);

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/slice.h"
+#include "base/split.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -50,17 +51,6 @@ static uint64_t hierarchy_limit(const char *root, const char *mount, struct slic
     return limit;
 }
 
-static bool has_memory_controller(struct slice controllers)
-{
-    while (controllers.n > 0) {
-        struct slice one = slice_first(controllers, slice_find(controllers, ','));
-        if (slice_eq(one, SLICE_LITERAL("memory")))
-            return true;
-        controllers = slice_from(controllers, one.n + 1);
-    }
-    return false;
-}
-
 /* line: "ID:CONTROLLERS:PATH", with no controllers for v2 (cgroups(7)). */
 static uint64_t group_limit(const char *root, struct slice line)
 {
@@ -69,7 +59,7 @@ static uint64_t group_limit(const char *root, struct slice line)
     if (controllers.n == 0)
         return u64_min(hierarchy_limit(root, "/sys/fs/cgroup", group, "memory.max"),
                        hierarchy_limit(root, "/sys/fs/cgroup", group, "memory.high"));
-    if (has_memory_controller(controllers))
+    if (split_has(controllers, ',', SLICE_LITERAL("memory")))
         return hierarchy_limit(root, "/sys/fs/cgroup/memory", group, "memory.limit_in_bytes");
     return UINT64_MAX;
 }

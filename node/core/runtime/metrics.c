@@ -7,7 +7,6 @@
 
 #include <math.h>
 #include <pthread.h>
-#include <stdlib.h>
 
 enum { BOUNDS_MAX = 32 };
 enum kind { KIND_COUNTER, KIND_COUNTER_READ, KIND_GAUGE, KIND_HISTOGRAM };
@@ -55,10 +54,8 @@ void metrics_free(struct metrics **m)
 {
     if (!*m)
         return;
-    LIST_EACH(it, tmp, &(*m)->families) {
-        struct family *f = container_of(it, struct family, link);
-        LIST_EACH(jt, jtmp, &f->series) {
-            struct series *s = container_of(jt, struct series, link);
+    LIST_EACH_OF(struct family, f, &(*m)->families, link) {
+        LIST_EACH_OF(struct series, s, &f->series, link) {
             mem_free(s->labels);
             mem_free(s->histogram);
             mem_free(s);
@@ -68,8 +65,7 @@ void metrics_free(struct metrics **m)
         mem_free(f);
     }
     pthread_mutex_destroy(&(*m)->lock);
-    mem_free(*m);
-    *m = NULL;
+    mem_free(PTR_TAKE(*m));
 }
 
 static struct family *family_get(struct metrics *m, enum kind kind, const char *name, const char *help)
@@ -102,11 +98,9 @@ static struct series *series_get(struct metrics *m, enum kind kind, const char *
 {
     struct family *f = family_get(m, kind, name, help);
     labels = labels ? labels : "";
-    LIST_EACH(it, tmp, &f->series) {
-        struct series *s = container_of(it, struct series, link);
+    LIST_EACH_OF(struct series, s, &f->series, link)
         if (strcmp(s->labels, labels) == 0)
             return s;
-    }
     struct series *s = mem_zalloc(sizeof *s);
     s->labels = mem_strdup(labels);
     list_append(&f->series, &s->link);
@@ -261,8 +255,7 @@ static void family_write(struct buf *out, const struct family *f)
     buf_printf(out, "\n# TYPE %s %s\n", f->name, types[f->kind]);
     if (f->write)
         f->write(f->arg, f->name, out);
-    LIST_EACH(it, tmp, &f->series) {
-        const struct series *s = container_of(it, struct series, link);
+    LIST_EACH_OF(const struct series, s, &f->series, link) {
         if (f->kind == KIND_HISTOGRAM) {
             histogram_write(out, f, s);
             continue;
@@ -288,15 +281,12 @@ uint64_t metrics_sum(struct metrics *m, const char *name, const char *label)
 {
     uint64_t sum = 0;
     pthread_mutex_lock(&m->lock);
-    LIST_EACH(it, tmp, &m->families) {
-        struct family *f = container_of(it, struct family, link);
+    LIST_EACH_OF(struct family, f, &m->families, link) {
         if (strcmp(f->name, name) != 0)
             continue;
-        LIST_EACH(jt, jtmp, &f->series) {
-            struct series *s = container_of(jt, struct series, link);
+        LIST_EACH_OF(struct series, s, &f->series, link)
             if (strstr(s->labels, label))
                 sum += atomic_load_explicit(&s->counter.value, memory_order_relaxed);
-        }
     }
     pthread_mutex_unlock(&m->lock);
     return sum;

@@ -4,7 +4,6 @@
 #include "base/split.h"
 
 #include <arpa/inet.h>
-#include <stdio.h>
 
 static const uint8_t signature[12] = {0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0x54, 0x0a};
 
@@ -27,10 +26,8 @@ static int address_text(int family, struct slice text, char *out, size_t out_n)
 {
     char copy[INET6_ADDRSTRLEN];
     uint8_t raw[16];
-    if (text.n == 0 || text.n >= sizeof copy)
+    if (text.n == 0 || !slice_copy(copy, sizeof copy, text))
         return ERR_PROTOCOL;
-    memcpy(copy, text.p, text.n);
-    copy[text.n] = 0;
     if (strlen(copy) != text.n || inet_pton(family, copy, raw) != 1)
         return ERR_PROTOCOL;
     if (out)

@@ -24,8 +24,7 @@ void recent_free(struct recent **r)
 {
     if (*r)
         lru_close(&(*r)->lru);
-    mem_free(*r);
-    *r = NULL;
+    mem_free(PTR_TAKE(*r));
 }
 
 size_t recent_bytes(struct recent *r)

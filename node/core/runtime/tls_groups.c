@@ -1,7 +1,6 @@
 #include "node/core/runtime/tls_groups.h"
 
 #include <openssl/err.h>
-#include <stdbool.h>
 
 #define FAST "X25519:P-256"
 #define SLOW "X448:P-384:P-521"

@@ -80,8 +80,7 @@ static bool job_run(struct child *c, struct slice frame)
     uint32_t kind = read_u32(&in);
     struct slice hash = read_exact(&in, BODY_HASH_SIZE);
     c->input.size = read_u64(&in);
-    buf_clear(&c->arguments);
-    buf_append_slice(&c->arguments, read_bytes(&in, SIZE_MAX));
+    buf_set(&c->arguments, read_bytes(&in, SIZE_MAX));
     ENSURE(!in.failed && hash.p && kind < PARSER_KINDS);
     memcpy(c->input.hash.b, hash.p, BODY_HASH_SIZE);
     c->input.arguments = buf_slice(&c->arguments);

@@ -72,10 +72,9 @@ static void attachment_run(struct parser_input *in, struct buf *result)
 
 static void text_run(struct parser_input *in, struct buf *result)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     parser_input_read_all(in, &text);
     fts_document_of_text(buf_slice(&text), result);
-    buf_close(&text);
 }
 
 static void subject_run(struct parser_input *in, struct buf *result)
@@ -91,10 +90,9 @@ static bool subject_is_valid(const struct parser_job *job, struct slice result)
 
 static void unwrap_run(struct parser_input *in, struct buf *result)
 {
-    struct buf wrapper = {0};
+    AUTO_BUF wrapper = {};
     parser_input_read_all(in, &wrapper);
     unwrap_content(buf_slice(&wrapper), result);
-    buf_close(&wrapper);
 }
 
 static void notify_run(struct parser_input *in, struct buf *result)

@@ -234,8 +234,7 @@ void parsers_stop(struct parsers *p)
 
 void parsers_free(struct parsers **pp)
 {
-    struct parsers *p = *pp;
-    *pp = NULL;
+    struct parsers *p = PTR_TAKE(*pp);
     if (!p)
         return;
     parsers_stop(p);

@@ -138,14 +138,12 @@ static int input_read(const struct parser_job *job, uint64_t at, uint64_t end, s
 
 static int job_send(struct parser_process *p, const struct parser_job *job, struct slice first)
 {
-    struct buf head = {0};
+    AUTO_BUF head = {};
     buf_put_u32(&head, job->kind);
     buf_append(&head, job->hash.b, BODY_HASH_SIZE);
     buf_put_u64(&head, job->size);
     buf_put_bytes(&head, job->arguments);
-    int rc = channel_send(&p->channel, FRAME_JOB, buf_slice(&head), first);
-    buf_close(&head);
-    return rc;
+    return channel_send(&p->channel, FRAME_JOB, buf_slice(&head), first);
 }
 
 /* Answers requests for input until the result arrives. */

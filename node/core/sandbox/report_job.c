@@ -68,7 +68,7 @@ void report_job_run(struct parser_input *in, struct buf *result)
 {
     struct reader arguments = {.in = in->arguments};
     struct report_part part = {.encoding = read_bytes(&arguments, SIZE_MAX)};
-    struct buf message = {0};
+    AUTO_BUF message = {};
     struct report report;
     struct err_detail e;
     part.at = read_u64(&arguments);
@@ -83,7 +83,6 @@ void report_job_run(struct parser_input *in, struct buf *result)
         text_write(e.text, result);
     }
     report_close(&report);
-    buf_close(&message);
 }
 
 /* ---- in maild: checks everything that report_summary_add relies on ---- */

@@ -24,7 +24,7 @@ struct patch {
 static int stored_set(struct patch *p, const char *name, const struct xml_node *value)
 {
     char key[XML_NAME_SIZE];
-    struct buf content = {0};
+    AUTO_BUF content = {};
     struct dav_request *r = p->request;
     const struct dav_collection *c = &r->target.collection;
     bool is_owner = r->target.level == DAV_LEVEL_OWNER;
@@ -46,7 +46,6 @@ static int stored_set(struct patch *p, const char *name, const struct xml_node *
     struct slice text = buf_slice(&content);
     if (text.n <= DAV_PROPERTIES_MAX)
         dav_change_property(r->arena, p->change, member_key.n ? member_key : own_key, value ? &text : NULL);
-    buf_close(&content);
     return text.n <= DAV_PROPERTIES_MAX ? 200 : 507;
 }
 
@@ -96,14 +95,13 @@ static bool patch_read(struct patch *p)
 
 static void outcomes_put(const struct patch *p)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     for (const struct outcome *o = p->outcomes; o < p->outcomes + p->n; o++) {
         buf_clear(&name);
         xml_put_empty(&name, o->name);
         dav_propstat_put(&p->request->out, buf_slice(&name), p->has_failed && o->status == 200 ? 424 : o->status,
                          o->condition);
     }
-    buf_close(&name);
 }
 
 static void patch_respond(const struct patch *p)

@@ -1,6 +1,7 @@
 /* Evaluates the conditions of a request. On the request's coroutine. */
 #include "node/frontend/dav/conditions.h"
 
+#include "base/split.h"
 #include "node/frontend/dav/methods.h"
 
 #include <inttypes.h>
@@ -22,9 +23,7 @@ char *dav_etag(struct dav_request *r, const struct dav_resource *resource, char 
 /* Takes the text up to a delimiter, and the delimiter, off `rest`. */
 static struct slice take(struct slice *rest, uint8_t delimiter)
 {
-    struct slice text = slice_first(*rest, slice_find(*rest, delimiter));
-    *rest = slice_from(*rest, text.n + 1);
-    return slice_trim(text);
+    return slice_trim(split_next(rest, delimiter));
 }
 
 /* Proxies that compress make an ETag weak, and some clients drop its quotes. */

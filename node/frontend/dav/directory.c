@@ -22,8 +22,8 @@
 static void card_write(struct store_view *v, const struct store_account *a, struct buf *out)
 {
     char id[DAV_ACCOUNT_ID_SIZE];
-    struct arena arena = {0};
-    struct buf name = {0};
+    AUTO_ARENA arena = {};
+    AUTO_BUF name = {};
     buf_append_byte(&name, ';');
     ical_escape(colleague_name(v, a), &name);
     buf_append_str(&name, ";;;");
@@ -36,8 +36,6 @@ static void card_write(struct store_view *v, const struct store_account *a, stru
     if (room_get(v, a->id, NULL))
         ical_add(card, "CATEGORIES", SLICE_LITERAL("Rooms"));
     ical_write(card, out);
-    buf_close(&name);
-    arena_close(&arena);
 }
 
 static struct slice name_of(struct dav_request *r, uint64_t account)
@@ -47,8 +45,7 @@ static struct slice name_of(struct dav_request *r, uint64_t account)
 
 static uint64_t number_of(struct slice name)
 {
-    uint64_t id;
-    return slice_u64(slice_first(name, slice_find(name, '.')), UINT64_MAX, &id) == 0 ? id : 0;
+    return slice_u64_or(slice_first(name, slice_find(name, '.')), UINT64_MAX, 0);
 }
 
 static uint64_t account_of(struct dav_request *r, struct slice name)
@@ -63,7 +60,7 @@ static bool listed_get(struct dav_request *r, uint64_t id, struct store_account 
 
 static struct dav_item item_of(struct dav_request *r, const struct store_account *a)
 {
-    struct buf card = {0};
+    AUTO_BUF card = {};
     card_write(dav_view(r), a, &card);
     struct dav_item item = {
         .account = r->user,
@@ -74,7 +71,6 @@ static struct dav_item item_of(struct dav_request *r, const struct store_account
         .component = DAV_VCARD,
         .size = (uint32_t)buf_len(&card),
     };
-    buf_close(&card);
     return item;
 }
 

@@ -43,12 +43,11 @@ static bool may_continue(const struct busy *b, size_t other_bytes)
 
 static struct slice data_read(const struct busy *b, const struct dav_item *item, struct arena *a)
 {
-    struct buf data = {0};
+    AUTO_BUF data = {};
     int rc = store_dav_item_read(dav_view(b->request), item, &data);
     struct slice text = arena_copy(a, buf_slice(&data));
     if (rc)
         dav_refuse_error(b->request, rc);
-    buf_close(&data);
     return text;
 }
 
@@ -79,8 +78,8 @@ static enum ical_busy answer_of(const struct busy *b, const struct ical_node *en
 
 static void answers_apply(const struct busy *b, const struct dav_item *item, const struct calendar_item *times)
 {
-    struct arena arena = {0};
-    struct buf answers = {0};
+    AUTO_ARENA arena = {};
+    AUTO_BUF answers = {};
     const struct ical_node *calendar = ical_component(ical_parse(&arena, data_read(b, item, &arena)), NULL);
     ICAL_EACH_ENTRY(entry, calendar) {
         buf_append_byte(&answers, (uint8_t)answer_of(b, entry));
@@ -91,13 +90,11 @@ static void answers_apply(const struct busy *b, const struct dav_item *item, con
         if (i->busy != ICAL_FREE && i->entry < by_entry.n && by_entry.p[i->entry] != ICAL_BUSY)
             i->busy = by_entry.p[i->entry];
     }
-    buf_close(&answers);
-    arena_close(&arena);
 }
 
 static void batch_run(struct busy *b)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct ical_instance *periods;
     struct calendar_item times[BATCH_ITEMS] = {0};
     struct calendar_caller caller = dav_calendar_caller(b->request);
@@ -120,7 +117,6 @@ static void batch_run(struct busy *b)
         buf_append(&b->periods, periods, n * sizeof *periods);
     }
     b->batch_n = 0;
-    arena_close(&arena);
 }
 
 static bool item_add(void *arg, const struct dav_item *item)

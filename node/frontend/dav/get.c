@@ -1,4 +1,5 @@
 /* GET of an item, and of a collection as one file. On the request's coroutine. */
+#include "base/arena_take.h"
 #include "base/percent.h"
 #include "base/utc.h"
 #include "node/frontend/dav/conditions.h"
@@ -17,9 +18,7 @@ static const char *encoded(struct dav_request *r, struct slice name)
 {
     struct buf text = {0};
     percent_encode(name, PERCENT_UNRESERVED, &text);
-    const char *copy = arena_str(r->arena, buf_slice(&text));
-    buf_close(&text);
-    return copy;
+    return arena_take_str(r->arena, &text);
 }
 
 static void item_respond(struct dav_request *r, const struct dav_resource *item, int status)

@@ -56,14 +56,12 @@ static bool is_booking(struct dav_request *r, const struct dav_resource *item)
 
 static bool is_meeting(struct dav_request *r, const struct dav_item_write *w)
 {
-    struct buf old = {0};
+    AUTO_BUF old = {};
     if (!w->schedules || w->target->collection.kind != DAV_KIND_CALENDAR)
         return false;
-    bool found = (w->item && scheduling_concerns(w->content)) ||
-                 (w->target->exists && store_dav_item_read(dav_view(r), &w->target->item, &old) == 0 &&
-                  scheduling_concerns(buf_slice(&old)));
-    buf_close(&old);
-    return found;
+    return (w->item && scheduling_concerns(w->content)) ||
+           (w->target->exists && store_dav_item_read(dav_view(r), &w->target->item, &old) == 0 &&
+            scheduling_concerns(buf_slice(&old)));
 }
 
 int dav_item_write(struct dav_request *r, struct dav_item_write *w)

@@ -161,7 +161,7 @@ static bool delete_check(struct dav_request *r, struct change *c)
 
 static bool copy_check(struct dav_request *r, struct change *c)
 {
-    struct buf content = {0};
+    AUTO_BUF content = {};
     bool is_move = strcmp(r->method, "MOVE") == 0;
     c->write.moved = is_move ? &r->target : NULL;
     c->write.schedules = c->write.has_schedule_tag = false;
@@ -176,7 +176,6 @@ static bool copy_check(struct dav_request *r, struct change *c)
     bool is_valid = rc ? dav_refuse_error(r, rc) : content_check(r, c, arena_copy(r->arena, buf_slice(&content)));
     if (is_move)
         c->item.schedule_tag = arena_copy(r->arena, r->target.item.schedule_tag);
-    buf_close(&content);
     return is_valid;
 }
 

@@ -11,13 +11,11 @@ enum { EXPANDED_BYTES = 32 << 20 }; /* of a batch's answer, which is held in mem
 
 bool dav_zone_is_valid(struct slice text)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     const struct ical_node *top =
         text.n <= DAV_PROPERTIES_MAX ? ical_component(ical_parse(&arena, text), "VCALENDAR") : NULL;
     const struct ical_node *zone = ical_component(top, NULL);
-    bool is_valid = ical_is(zone, "VTIMEZONE") && ical_value(zone, "TZID").n && !ical_next(zone, NULL);
-    arena_close(&arena);
-    return is_valid;
+    return ical_is(zone, "VTIMEZONE") && ical_value(zone, "TZID").n && !ical_next(zone, NULL);
 }
 
 static bool rewrite_read(struct dav_listing *l, const struct xml_node *data)

@@ -4,12 +4,11 @@
 
 static void children_put(struct dav_request *r)
 {
-    struct buf list = {0};
+    AUTO_BUF list = {};
     dav_children_list(r, &r->target, &list);
     const struct dav_resource *children = (const void *)buf_slice(&list).p;
     for (size_t i = 0; i < buf_len(&list) / sizeof *children && dav_flush(r); i++)
         dav_response_put(r, &children[i], r->xml);
-    buf_close(&list);
 }
 
 /* Collections do not nest, so infinity is the same as 1 for them. Clients that give no depth mean 1. */

@@ -2,7 +2,6 @@
 #include "node/frontend/dav/request.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 
 enum { INLINE_BYTES_MAX = 32 * 1024 }; /* a larger body is parsed on the compute pool */
 
@@ -20,15 +19,10 @@ bool dav_prefers(const struct dav_request *r, const char *preference)
 const char *dav_printf(struct dav_request *r, const char *format, ...)
 {
     va_list args;
-    char *text = NULL;
     va_start(args, format);
-    int n = vasprintf(&text, format, args);
+    const char *text = arena_vprintf(r->arena, format, args);
     va_end(args);
-    if (n < 0)
-        mem_lacking(0);
-    const char *copy = arena_str(r->arena, slice_str(text));
-    free(text);
-    return copy;
+    return text;
 }
 
 struct calendar_caller dav_calendar_caller(struct dav_request *r)

@@ -1,9 +1,8 @@
 /* Maps URLs to resources and back. On the request's coroutine. */
+#include "base/arena_take.h"
 #include "base/percent.h"
 #include "base/utf8.h"
 #include "node/frontend/dav/sharing.h"
-
-#include <ctype.h>
 
 #define SEGMENT_KEPT PERCENT_UNRESERVED "@"
 
@@ -30,23 +29,20 @@ const char *dav_href_element(struct dav_request *r, const struct dav_resource *r
 {
     struct buf text = {0};
     dav_href_put(&text, resource);
-    const char *element = arena_str(r->arena, buf_slice(&text));
-    buf_close(&text);
-    return element;
+    return arena_take_str(r->arena, &text);
 }
 
 struct dav_resource dav_child(struct dav_request *r, const struct dav_resource *parent, enum dav_resource_type type,
                               struct slice name)
 {
     struct dav_resource child = *parent;
-    struct buf href = {0};
+    AUTO_BUF href = {};
     buf_append_str(&href, parent->href);
     percent_encode(name, SEGMENT_KEPT, &href);
     buf_append_byte(&href, '/');
     child.type = type;
     child.href = arena_str(r->arena, buf_slice(&href));
     child.name = arena_copy(r->arena, name);
-    buf_close(&href);
     return child;
 }
 
@@ -89,8 +85,7 @@ static bool account_find(struct dav_request *r, struct slice name, struct store_
     if (slice_find(name, '@') == name.n)
         return store_dav_account_find(dav_view(r), name, a_r) == 0;
     char *address = arena_str(r->arena, name);
-    for (char *c = address; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
+    slice_lower(address, slice_str(address));
     return store_account_find(dav_view(r), slice_str(address), a_r) == 0;
 }
 

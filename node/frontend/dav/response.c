@@ -82,7 +82,7 @@ static void stream_begin(struct dav_request *r)
 
 static void piece_write(struct dav_request *r, bool is_last)
 {
-    struct buf compressed = {0};
+    AUTO_BUF compressed = {};
     struct slice piece = slice_first(buf_slice(&r->out), PIECE_BYTES);
     if (!r->is_streaming)
         stream_begin(r);
@@ -91,7 +91,6 @@ static void piece_write(struct dav_request *r, bool is_last)
     (void)http_call_stream_write(r->base.http, r->gzip ? buf_slice(&compressed) : piece);
     download_count(r, piece.n);
     buf_consume(&r->out, piece.n);
-    buf_close(&compressed);
 }
 
 bool dav_flush(struct dav_request *r)

@@ -280,6 +280,5 @@ void dav_server_free(struct dav_server **server)
 {
     if (*server)
         lanes_free(&(*server)->frontend.views);
-    mem_free(*server);
-    *server = NULL;
+    mem_free(PTR_TAKE(*server));
 }

@@ -117,14 +117,13 @@ static void file_send(const struct assets_handler *a, const struct http_request 
     struct slice cached = http_field_find(r->fields, "If-None-Match");
     bool is_cached = memmem(cached.p, cached.n, etag, strlen(etag)) != NULL;
     bool uses_gzip = http_accepts_gzip(http_field_find(r->fields, "Accept-Encoding"));
-    struct buf fields = {0};
+    AUTO_BUF fields = {};
     buf_printf(&fields,
                "ETag: %s%s\r\nVary: Accept-Encoding\r\n%s%s"
                "Cross-Origin-Resource-Policy: same-origin\r\nReferrer-Policy: no-referrer\r\n",
                uses_gzip ? "W/" : "", etag, uses_gzip ? "Content-Encoding: gzip\r\n" : "", policy);
     const struct http_response response = {is_cached ? 304 : 200, type_of(f), buf_slice(&fields)};
     http_respond(a->handler.session, &response, uses_gzip ? compressed_of(a->assets, f) : content_of(f));
-    buf_close(&fields);
 }
 
 /* The file below /assets/ that this port serves, or NULL. */
@@ -214,6 +213,5 @@ void http_assets_free(struct http_assets **assets)
     for (size_t i = 0; i < FILE_N; i++)
         buf_close(&(*assets)->compressed[i]);
     pthread_mutex_destroy(&(*assets)->lock);
-    mem_free(*assets);
-    *assets = NULL;
+    mem_free(PTR_TAKE(*assets));
 }

@@ -10,7 +10,6 @@
 #include "node/core/runtime/proxy.h"
 #include "node/core/config/listener_config.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 enum { CONNECTIONS_MAX = 64, IDLE_MS = 60000, LINGER_MS = 1000, TICK_MS = 1000 };
@@ -44,16 +43,6 @@ struct connection {
     bool has_begun; /* no PROXY header can come any more */
 };
 
-static void handle_free(uv_handle_t *h)
-{
-    mem_free(h);
-}
-
-static void owner_free(uv_handle_t *h)
-{
-    mem_free(h->data);
-}
-
 static void connection_close(struct connection *c, unsigned linger_ms)
 {
     list_remove(&c->link);
@@ -61,7 +50,7 @@ static void connection_close(struct connection *c, unsigned linger_ms)
     c->session->ops->close(c->session);
     c->session->ops->free(c->session);
     stream_close(c->stream, linger_ms);
-    uv_close((uv_handle_t *)&c->turn, owner_free);
+    uv_close((uv_handle_t *)&c->turn, loop_free_data);
 }
 
 /* ---- the routes ---- */
@@ -82,8 +71,7 @@ static bool route_begin(struct http_handler *handler, const struct http_request 
 static void route_end(struct http_handler *handler, const struct http_request *)
 {
     struct connection *c = container_of(handler, struct connection, routes);
-    const struct http_route *route = c->route;
-    c->route = NULL;
+    const struct http_route *route = PTR_TAKE(c->route);
     struct http_reply reply = {
         .status = 200, .content_type = HTTP_TEXT_PLAIN, .fields = "", .client = c->session->peer.address};
     route->handle(route->arg, &reply);
@@ -255,8 +243,7 @@ static void room_make(struct http *h)
 {
     struct connection *found = NULL;
     unsigned most = 0;
-    LIST_EACH(it, tmp, &h->connections) {
-        struct connection *c = container_of(it, struct connection, link);
+    LIST_EACH_OF(struct connection, c, &h->connections, link) {
         unsigned n = connections_from(h, c->client);
         if (n > most) {
             most = n;
@@ -274,7 +261,7 @@ static void on_connection(uv_stream_t *listener, int status)
     uv_tcp_t *tcp = mem_alloc(sizeof *tcp);
     uv_tcp_init(&h->loop->uv, tcp);
     if (uv_accept(listener, (uv_stream_t *)tcp) < 0) {
-        uv_close((uv_handle_t *)tcp, handle_free);
+        uv_close((uv_handle_t *)tcp, loop_free_handle);
         return;
     }
     if (h->count >= CONNECTIONS_MAX)
@@ -297,8 +284,7 @@ int http_open(struct loop *loop, const char *address, const struct http_route *r
     struct http *h = mem_zalloc(sizeof *h);
     *h = (struct http){.loop = loop, .port = port, .routes = routes, .route_n = route_n};
     list_init(&h->connections);
-    uv_timer_init(&loop->uv, &h->tick);
-    h->tick.data = h;
+    loop_timer_init(&loop->uv, &h->tick, h);
     h->listener = mem_alloc(sizeof *h->listener);
     uv_tcp_init(&loop->uv, h->listener);
     h->listener->data = h;
@@ -332,7 +318,7 @@ void http_close(struct http **h)
         return;
     LIST_EACH(it, tmp, &(*h)->connections)
         connection_close(container_of(it, struct connection, link), 0);
-    uv_close((uv_handle_t *)(*h)->listener, handle_free);
-    uv_close((uv_handle_t *)&(*h)->tick, owner_free);
+    uv_close((uv_handle_t *)(*h)->listener, loop_free_handle);
+    uv_close((uv_handle_t *)&(*h)->tick, loop_free_data);
     *h = NULL;
 }

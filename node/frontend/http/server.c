@@ -35,8 +35,7 @@ static struct mounts_handler *mounts_of(struct http_handler *h)
 /* From here on nothing is posted to the session's thread, which may end. */
 static void let_go(struct mounts_handler *m)
 {
-    struct exchange *x = m->exchange;
-    m->exchange = NULL;
+    struct exchange *x = PTR_TAKE(m->exchange);
     x->handler = NULL;
     pthread_mutex_lock(&x->lock);
     x->home = NULL;
@@ -381,6 +380,5 @@ void http_server_free(struct http_server **server)
     budget_free(&(*server)->memory);
     conn_counts_free(&(*server)->calls_by_account);
     conn_counts_free(&(*server)->calls_by_address);
-    mem_free(*server);
-    *server = NULL;
+    mem_free(PTR_TAKE(*server));
 }

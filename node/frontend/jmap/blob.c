@@ -285,8 +285,7 @@ bool jmap_body_feed(void *body, struct slice bytes)
 
 struct body_in *jmap_body_take(struct jmap_body *body)
 {
-    struct body_in *in = body->in;
-    body->in = NULL;
+    struct body_in *in = PTR_TAKE(body->in);
     return in;
 }
 

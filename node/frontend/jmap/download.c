@@ -44,14 +44,13 @@ static bool type_is_valid(const char *type)
 /* RFC 6266: `filename` for old clients, and the exact name in `filename*`. */
 static void disposition_add(struct http_call *http, struct slice name)
 {
-    struct buf field = {0};
+    AUTO_BUF field = {};
     buf_append_str(&field, "attachment; filename=\"");
     for (size_t i = 0; i < name.n; i++)
         buf_append_byte(&field, strchr(PERCENT_UNRESERVED " ()+,", name.p[i]) ? name.p[i] : '_');
     buf_append_str(&field, "\"; filename*=UTF-8''");
     percent_encode(name, PERCENT_UNRESERVED, &field);
     http_call_add_header(http, "Content-Disposition", "%.*s", (int)buf_len(&field), (const char *)buf_slice(&field).p);
-    buf_close(&field);
 }
 
 static void response_begin(struct download *d)

@@ -4,7 +4,6 @@
 #include "node/frontend/jmap/email_set.h"
 #include "node/frontend/jmap/incoming.h"
 #include "protocol/jmap/compose.h"
-#include "protocol/session.h"
 
 struct composer {
     struct jmap_call *call;

@@ -123,14 +123,13 @@ static bool has_file_named(struct jmap_call *c, struct slice summary, struct sli
 
 static bool has_address(struct slice summary, enum mime_field field, struct slice address)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     bool has = false;
     (void)mime_summary_field(summary, field, &text); /* "Name <a@b>, c@d" */
     struct slice all = buf_slice(&text);
     for (size_t at = 0, end = address.n; end <= all.n && !has; at++, end++)
         has = (at == 0 || strchr("< ", all.p[at - 1])) && (end == all.n || strchr(">,;", all.p[end])) &&
               slice_istarts(slice_from(all, at), address);
-    buf_close(&text);
     return has;
 }
 
@@ -273,7 +272,7 @@ static void text_add(struct email_filter *f, struct search_key *parent, enum fil
 {
     struct slice name = json_slice(json_array_get(value, 0));
     struct slice text = json_slice(condition == IN_HEADER ? json_array_get(value, 1) : value);
-    struct buf term = {0};
+    AUTO_BUF term = {};
     enum text_rule rule;
     bool has_term = false;
     f->text_bytes += name.n + text.n;
@@ -285,7 +284,6 @@ static void text_add(struct email_filter *f, struct search_key *parent, enum fil
         term_add(f, parent, condition, name, buf_slice(&term), rule);
     if (condition == IN_HEADER && !has_term && key_count(f))
         term_add(f, parent, condition, name, SLICE_LITERAL(""), TEXT_EXACT);
-    buf_close(&term);
 }
 
 /* False: the range cannot answer the condition. */

@@ -67,14 +67,13 @@ static int wrapper_enter(struct jmap_call *c, struct jmap_blob *blob, struct buf
 /* The message is the blob, or what it wraps. 0, ERR_INVALID, or as jmap_blob_read. */
 static int message_find(struct jmap_call *c, struct jmap_blob *blob)
 {
-    struct buf front = {0};
+    AUTO_BUF front = {};
     int rc = jmap_blob_load(c, blob, JMAP_MESSAGE_FRONT, &front);
     if (rc == 0 && unwrap_recognizes(buf_slice(&front)))
         rc = wrapper_enter(c, blob, &front);
     struct jmap_blob_id part = blob->id;
     if (rc == 0 && (!jmap_is_message(buf_slice(&front)) || !jmap_blob_id_narrow(&part, 0, 0, slice_make(NULL, 0))))
         rc = ERR_INVALID;
-    buf_close(&front);
     return rc;
 }
 
@@ -104,14 +103,13 @@ static int blob_parse(const struct parsing *p, struct slice id, json_t *email)
         return ERR_INVALID;
     int rc = message_find(c, &blob);
     struct jmap_message m = jmap_blob_message(c, &blob.id, &p->options);
-    struct buf summary = {0};
+    AUTO_BUF summary = {};
     uint64_t size = 0;
     if (rc == 0)
         rc = summary_get(c, &blob, &summary, &size);
     m.summary = buf_slice(&summary);
     if (rc == 0 && !email_fill(p, &m, size, email))
         rc = ERR_NOTFOUND;
-    buf_close(&summary);
     return rc;
 }
 

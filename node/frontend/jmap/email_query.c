@@ -193,7 +193,7 @@ static void summary_term_append(const struct jmap_comparator *by, const struct e
 {
     static const enum mime_order texts[] = {
         [BY_FROM] = MIME_ORDER_DISPLAY_FROM, [BY_TO] = MIME_ORDER_DISPLAY_TO, [BY_SUBJECT] = MIME_ORDER_SUBJECT};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     int64_t ms;
     int32_t day;
     if (by->property == BY_SENT) {
@@ -202,7 +202,6 @@ static void summary_term_append(const struct jmap_comparator *by, const struct e
     }
     mime_order_value(summary, texts[by->property], &text);
     jmap_collate(by->collation, buf_slice(&text), key);
-    buf_close(&text);
 }
 
 static void term_append(struct query *q, size_t i, const struct email_entry *e, struct store_email *email)
@@ -258,12 +257,11 @@ static void results_sort(struct query *q, struct buf *out)
 
 static void cache_name(const struct query *q, struct buf *name)
 {
-    json_t *what = json_pack("[O?, O?, b]", q->frame->filter, jmap_arg(q->call, "sort"), q->collapses);
+    json_auto_t *what = json_pack("[O?, O?, b]", q->frame->filter, jmap_arg(q->call, "sort"), q->collapses);
     buf_printf(name, "Email/query %llx %llx ", (unsigned long long)jmap_user(q->call),
                (unsigned long long)jmap_account(q->call));
     buf_put_u64(name, crash_generation);
     jmap_json_write(what, name);
-    json_decref(what);
 }
 
 /* The state, and then the handles. They are cached for the next page. The text of attachments appears without a change of state, so
@@ -351,7 +349,7 @@ static void horizon_widen(struct horizon *h, int64_t ms)
  * and was by a changed one or by the first unchanged one. */
 static void thread_revisit(struct query *q, uint64_t thread, struct jmap_changes *changes)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct email_entry *entries;
     struct store_email e;
     bool is_plain = q->is_streamed && email_filter_is_range(&q->filter), is_first = true;
@@ -369,7 +367,6 @@ static void thread_revisit(struct query *q, uint64_t thread, struct jmap_changes
         if (is_plain && is_unchanged)
             break;
     }
-    arena_close(&a);
 }
 
 static void change_revisit(struct query *q, const struct email_change *change, struct jmap_changes *changes)

@@ -29,7 +29,7 @@ json_t *jmap_email_warning(struct jmap_call *c, const struct store_email *e)
     const struct jmap_message m = jmap_blob_message(c, &(struct jmap_blob_id){.hash = e->hash}, NULL);
     struct impostor_check check = {.names = jmap_services(c)->colleague_names,
                                    .verdict = jmap_email_verdict(c, e).result};
-    struct buf header = {0};
+    AUTO_BUF header = {};
     json_t *warning = NULL;
     CRASH_MESSAGE(.content = e->content);
     if (e->size == 0 || crash_message_is_blocked())
@@ -39,6 +39,5 @@ json_t *jmap_email_warning(struct jmap_call *c, const struct store_email *e)
         warning = warning_json(c, &check);
     }
     impostor_check_close(&check);
-    buf_close(&header);
     return warning;
 }

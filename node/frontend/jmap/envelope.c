@@ -1,7 +1,6 @@
 /* The Envelope of an EmailSubmission, and its SMTP parameters. On the request's coroutine. */
 #include "node/frontend/jmap/envelope.h"
 
-#include "protocol/session.h"
 #include "protocol/smtp/path.h"
 #include "protocol/smtp/submit.h"
 #include "protocol/smtp/xtext.h"

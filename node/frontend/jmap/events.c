@@ -51,8 +51,7 @@ static void account_changed(struct backend_listener *listener, const struct back
 
 static void watches_free(struct stream *s, struct list *watches)
 {
-    LIST_EACH(it, next, watches) {
-        struct watch *w = container_of(it, struct watch, link);
+    LIST_EACH_OF(struct watch, w, watches, link) {
         backend_unlisten(&s->worker->backend, &w->listener);
         mem_free(w);
     }
@@ -79,7 +78,7 @@ static struct watch *watch_take(struct stream *s, uint64_t account)
 /* Only the user's own listener hears of names and rights, also of those in shared accounts. */
 static void watches_update(struct stream *s, struct store_view *v)
 {
-    struct buf accounts = {0};
+    AUTO_BUF accounts = {};
     struct list kept;
     list_init(&kept);
     jmap_accounts_list(v, s->credential.account, &accounts);
@@ -91,7 +90,6 @@ static void watches_update(struct stream *s, struct store_view *v)
     watches_free(s, &s->watches);
     list_append(&kept, &s->watches); /* the stream's head takes the place of `kept` */
     list_remove(&kept);
-    buf_close(&accounts);
 }
 
 /* ---- the states ---- */
@@ -104,7 +102,7 @@ static void watch_compare(struct stream *s, struct store_view *v, struct watch *
     w->has_changed = false;
     if (store_email_ready(v, account) != 0)
         return;
-    json_t *states = json_object();
+    json_auto_t *states = json_object();
     for (unsigned i = 0; i < JMAP_PUSHED_TYPES; i++) {
         char state[JMAP_STATE_SIZE];
         if (!(s->types & 1U << i) || !jmap_pushed_state(v, s->credential.account, account, i, state))
@@ -116,7 +114,6 @@ static void watch_compare(struct stream *s, struct store_view *v, struct watch *
     }
     if (json_object_size(states))
         json_object_set(changed, jmap_account_id(v, account, id), states);
-    json_decref(states);
 }
 
 /* Adds the states that the client lacks. False: the store cannot be read now. */
@@ -129,8 +126,7 @@ static bool states_compare(struct stream *s, json_t *changed)
     bool is_relisted = s->names_changed;
     if (is_relisted)
         watches_update(s, v);
-    LIST_EACH(it, next, &s->watches) {
-        struct watch *w = container_of(it, struct watch, link);
+    LIST_EACH_OF(struct watch, w, &s->watches, link) {
         if (w->has_changed)
             watch_compare(s, v, w, changed);
         w->has_changed = is_relisted; /* a new listener misses what was committed since the view opened */
@@ -145,10 +141,8 @@ static bool states_compare(struct stream *s, json_t *changed)
 static const char *event_id(const struct stream *s, char text_r[EVENT_ID_SIZE])
 {
     uint64_t sum = 0;
-    LIST_EACH(it, next, &s->watches) {
-        const struct watch *w = container_of(it, struct watch, link);
+    LIST_EACH_OF(const struct watch, w, &s->watches, link)
         sum += checksum64(slice_make(w->states, sizeof w->states)) * (w->listener.account | 1);
-    }
     snprintf(text_r, EVENT_ID_SIZE, "%llx", (unsigned long long)sum);
     return text_r;
 }
@@ -175,27 +169,21 @@ static void state_send(struct stream *s, json_t *changed)
     counter_add(s->server->events, 1);
 }
 
-static void stream_free(uv_handle_t *timer)
-{
-    mem_free(timer->data);
-}
-
 static void stream_end(struct http_call *http)
 {
     struct stream *s = http->owner;
     watches_free(s, &s->watches);
     http_call_stream_end(http);
     atomic_fetch_sub(&s->server->streams, 1);
-    uv_close((uv_handle_t *)&s->timer, stream_free);
+    uv_close((uv_handle_t *)&s->timer, loop_free_data);
 }
 
 static bool credential_has_ended(struct stream *s, int64_t cluster_ms)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->worker->services->store, &v) != 0)
         return false;
     enum admission verdict = session_credential_admit(v, &s->credential, JMAP_PROTOCOL, cluster_ms);
-    store_view_close(&v);
     return verdict != ADMITTED;
 }
 
@@ -282,8 +270,7 @@ static struct stream *stream_new(struct jmap_context *x)
                          .has_changed = true,
                          .names_changed = true};
     list_init(&s->watches);
-    uv_timer_init(&x->request.worker->loop->uv, &s->timer);
-    s->timer.data = s;
+    loop_timer_init(&x->request.worker->loop->uv, &s->timer, s);
     s->http->owner = s;
     s->http->on_gone = stream_end;
     atomic_fetch_add(&x->server->streams, 1);

@@ -54,7 +54,7 @@ static json_int_t own_number(const json_t *record)
 static bool default_check(void *arg, const struct store_object *o)
 {
     struct survey *s = arg;
-    json_t *record = jmap_object_parse(o);
+    json_auto_t *record = jmap_object_parse(o);
     if (store_address_belongs(s->view, s->user, json_slice(json_object_get(record, "email"))))
         s->kept++;
     else
@@ -63,7 +63,6 @@ static bool default_check(void *arg, const struct store_object *o)
         json_decref(s->last_own);
         s->last_own = json_incref(record);
     }
-    json_decref(record);
     return true;
 }
 
@@ -162,9 +161,9 @@ static bool id_append(void *ids, const struct store_object *o)
 static void identity_all(struct jmap_call *c, json_t *ids)
 {
     struct store_account a;
-    json_t *own = store_account_get(jmap_view(c), jmap_user(c), &a) == 0
-                      ? jmap_id_json(JMAP_ID_IDENTITY, default_id(a.address))
-                      : NULL;
+    json_auto_t *own = store_account_get(jmap_view(c), jmap_user(c), &a) == 0
+                           ? jmap_id_json(JMAP_ID_IDENTITY, default_id(a.address))
+                           : NULL;
     store_object_each(jmap_view(c), jmap_user(c), EMAIL_TYPE_IDENTITY, 0, id_append, ids);
     for (void *at = json_object_iter(c->data); at; at = json_object_iter_next(c->data, at))
         json_array_append_new(ids, json_string(json_object_iter_key(at)));
@@ -173,7 +172,6 @@ static void identity_all(struct jmap_call *c, json_t *ids)
             json_array_remove(ids, i);
             json_array_insert(ids, 0, own);
         }
-    json_decref(own);
 }
 
 static json_t *identity_get(struct jmap_call *c, const char *text, const json_t *wanted)
@@ -193,10 +191,8 @@ static json_t *identity_get(struct jmap_call *c, const char *text, const json_t 
 
 const char *jmap_identity_address(struct jmap_call *c, const char *id)
 {
-    json_t *record = identity_get(c, id, NULL);
-    const char *address = record ? arena_str(&c->arena, json_slice(json_object_get(record, "email"))) : NULL;
-    json_decref(record);
-    return address;
+    json_auto_t *record = identity_get(c, id, NULL);
+    return record ? arena_str(&c->arena, json_slice(json_object_get(record, "email"))) : NULL;
 }
 
 static bool identity_changes(struct jmap_call *c, struct jmap_changes *changes)

@@ -21,7 +21,6 @@ struct jmap_server {
     struct push_sender *push;
     struct jmap_unwrapper *unwrapper;
     const char *resolvers, *ca_file; /* as in queue_config */
-    struct metrics *metrics;
     struct counter **calls; /* for each row of jmap_methods, the last included: those that succeeded, and failed */
     struct counter *refused, *uploaded, *downloaded, *events, *sent;
     struct histogram *seconds;

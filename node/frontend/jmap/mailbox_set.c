@@ -69,11 +69,6 @@ static bool name_read(struct edit *e, struct slice *name_r)
     return true;
 }
 
-static bool is_within(struct slice path, struct slice top)
-{
-    return slice_eq(slice_first(path, top.n), top) && (path.n == top.n || path.p[top.n] == '/');
-}
-
 /* The path of the parent that the change names; empty for the top level. */
 static bool parent_read(struct edit *e, const struct email_mailbox *m, struct slice *path_r)
 {
@@ -82,17 +77,14 @@ static bool parent_read(struct edit *e, const struct email_mailbox *m, struct sl
     if (id && !mailbox_read(e, jmap_mailbox_parse(e->call, id), &parent))
         return jmap_refuse_property(e->change, "parentId", "there is no such mailbox");
     *path_r = parent.path;
-    e->change->is_blocked = id && m->id && is_within(parent.path, m->path);
+    e->change->is_blocked = id && m->id && slice_is_within(parent.path, m->path);
     return !e->change->is_blocked ||
            jmap_refuse_property(e->change, "parentId", "a mailbox cannot be its own ancestor");
 }
 
 static unsigned levels_count(struct slice path)
 {
-    unsigned n = 1;
-    for (size_t i = 0; i < path.n; i++)
-        n += path.p[i] == '/';
-    return n;
+    return 1 + (unsigned)slice_count(path, '/');
 }
 
 static bool path_check(struct edit *e, const struct email_mailbox *m, struct slice path)
@@ -104,7 +96,7 @@ static bool path_check(struct edit *e, const struct email_mailbox *m, struct sli
         return jmap_refuse(e->change, "forbidden", "the inbox cannot be renamed or moved");
     if (levels_count(path) > NAME_LEVELS_MAX || path.n > NAME_OCTETS_MAX)
         return jmap_refuse_property(e->change, "parentId", "the mailbox would be too deep, or its path too long");
-    struct slice rest = is_within(path, top) ? slice_from(path, top.n + 1) : SLICE_LITERAL("");
+    struct slice rest = slice_is_within(path, top) ? slice_from(path, top.n + 1) : SLICE_LITERAL("");
     if (slice_find(rest, '@') < slice_find(rest, '/'))
         return jmap_refuse_property(e->change, "name", "IMAP uses this path for another user's mailboxes");
     if (store_mailbox_find(jmap_view(e->call), jmap_account(e->call), path, &other) != 0 ||

@@ -3,7 +3,7 @@
 
 json_t *jmap_object_parse(const struct store_object *o)
 {
-    return json_loadb((const char *)o->value.p, o->value.n, JSON_ALLOW_NUL, NULL);
+    return json_parse(o->value, JSON_ALLOW_NUL);
 }
 
 json_t *jmap_object_get(struct jmap_call *c, enum email_type type, uint64_t id, uint64_t *version_r)
@@ -20,7 +20,7 @@ int jmap_object_put(struct jmap_call *c, struct jmap_object *o)
 {
     Merlion__ObjectSet object = MERLION__OBJECT_SET__INIT;
     struct mailstore_write w = {.w.kind = WRITE_COMMAND, .object = &object};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     jmap_json_write(o->value, &text);
     object.account = jmap_user(c);
     object.type = o->type;
@@ -32,7 +32,6 @@ int jmap_object_put(struct jmap_call *c, struct jmap_object *o)
     int status = buf_len(&text) > OBJECT_VALUE_MAX ? ERR_TOOBIG : jmap_write(c, &w);
     if (status == 0)
         o->id = w.object_id;
-    buf_close(&text);
     return status;
 }
 

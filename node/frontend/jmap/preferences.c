@@ -8,8 +8,7 @@
 static bool value_add(void *values, struct slice name, struct slice value)
 {
     name = slice_from(name, strlen(PREFERENCE_ATTRIBUTE_PREFIX));
-    json_object_setn_new(values, (const char *)name.p, name.n,
-                         json_loadb((const char *)value.p, value.n, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL));
+    json_object_setn_new(values, (const char *)name.p, name.n, json_parse(value, JSON_DECODE_ANY | JSON_ALLOW_NUL));
     return true;
 }
 

@@ -22,12 +22,11 @@ struct search {
 
 static bool is_unread(const struct search *s, uint64_t handle)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_email email;
     bool unread = store_email_get(s->view, &arena, s->user, handle, &email) == 0;
     for (unsigned i = 0; unread && i < email.keyword_n; i++)
         unread = !slice_eq(email.keywords[i], SLICE_LITERAL("$seen"));
-    arena_close(&arena);
     return unread;
 }
 

@@ -19,8 +19,7 @@ struct push_post {
 bool push_poster_trust(struct push_poster *p)
 {
     if (!p->trust && fetch_trust(&p->trust, p->ca_file) != 0) {
-        SSL_CTX_free(p->trust);
-        p->trust = NULL;
+        SSL_CTX_free(PTR_TAKE(p->trust));
     }
     return p->trust != NULL;
 }
@@ -43,8 +42,7 @@ void push_poster_close(struct push_poster *p)
     fetch_client_free(&p->client);
     if (p->dns)
         dns_free(&p->dns);
-    SSL_CTX_free(p->trust);
-    p->trust = NULL;
+    SSL_CTX_free(PTR_TAKE(p->trust));
 }
 
 /* The URL is the device's secret, and is not logged. */
@@ -65,13 +63,12 @@ static void fetched(struct fetch *f, const struct fetch_response *r, const char 
 static bool body_make(const json_t *keys, const json_t *message, struct buf *out)
 {
     struct webpush_keys parsed;
-    struct buf plain = {0};
+    AUTO_BUF plain = {};
     jmap_json_write(message, json_is_object(keys) ? &plain : out);
     bool is_made = !json_is_object(keys) || (webpush_keys_parse(json_slice(json_object_get(keys, "p256dh")),
                                                                 json_slice(json_object_get(keys, "auth")), &parsed) &&
                                              webpush_encrypt(&parsed, buf_slice(&plain), out));
     mem_wipe(&parsed, sizeof parsed);
-    buf_close(&plain);
     return is_made;
 }
 
@@ -112,6 +109,5 @@ void push_post_cancel(struct push_post **post)
         return;
     fetch_cancel(&(*post)->fetch);
     (*post)->poster->posting--;
-    mem_free(*post);
-    *post = NULL;
+    mem_free(PTR_TAKE(*post));
 }

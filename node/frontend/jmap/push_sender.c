@@ -87,11 +87,9 @@ static void target_make_due(struct target *t)
 
 static void target_want(struct push_sender *s, uint64_t account, uint64_t id, bool is_verification)
 {
-    LIST_EACH(it, next, bucket_of(s, account)) {
-        const struct target *t = container_of(it, struct target, link);
+    LIST_EACH_OF(const struct target, t, bucket_of(s, account), link)
         if (t->account == account && t->id == id && t->is_verification == is_verification)
             return;
-    }
     struct target *t = mem_alloc(sizeof *t);
     *t = (struct target){
         .sender = s, .account = account, .id = id, .is_verification = is_verification, .sent = json_object()};
@@ -167,10 +165,9 @@ struct finding {
 static bool subscription_note(void *arg, const struct store_object *o)
 {
     const struct finding *f = arg;
-    json_t *subscription = jmap_object_parse(o);
+    json_auto_t *subscription = jmap_object_parse(o);
     if (json_get_bool(subscription, "isVerified"))
         target_want(f->sender, f->user, o->id, false);
-    json_decref(subscription);
     return true;
 }
 
@@ -178,11 +175,9 @@ static void user_note(struct finding *f, uint64_t user)
 {
     f->user = user;
     store_object_each(f->view, user, EMAIL_TYPE_PUSH, 0, subscription_note, f);
-    LIST_EACH(it, next, bucket_of(f->sender, user)) {
-        struct target *t = container_of(it, struct target, link);
+    LIST_EACH_OF(struct target, t, bucket_of(f->sender, user), link)
         if (t->account == user && !t->is_verification)
             target_make_due(t);
-    }
 }
 
 static bool member_note(void *arg, struct slice address, const struct store_sharing *share)
@@ -284,9 +279,8 @@ static void inbox_add(struct target *t, struct store_view *v, const json_t *subs
     json_t *state = push_inbox_state(v, t->account, json_object_get(sent, PUSH_INBOX_TYPE), since_ms, now_ms);
     if (!state)
         return;
-    json_t *changed = json_pack("{s:{s:o}}", id, PUSH_INBOX_TYPE, state);
+    json_auto_t *changed = json_pack("{s:{s:o}}", id, PUSH_INBOX_TYPE, state);
     json_object_update_recursive(t->sending, changed);
-    json_decref(changed);
 }
 
 /* NULL: there is nothing to say. */
@@ -327,12 +321,12 @@ static void target_send(struct target *t, struct store_view *v, int64_t now_ms)
         target_free(t);
         return;
     }
-    json_t *subscription = jmap_object_parse(&o);
+    json_auto_t *subscription = jmap_object_parse(&o);
     struct credential credential = jmap_push_credential(subscription, t->account);
     enum admission verdict = session_credential_admit(v, &credential, JMAP_PROTOCOL, now_ms);
     if (jmap_push_is_superseded(t->sender->services, v, subscription, t->account))
         verdict = DENIED_SUPERSEDED;
-    json_t *message = verdict == ADMITTED ? message_make(t, v, subscription, now_ms) : NULL;
+    json_auto_t *message = verdict == ADMITTED ? message_make(t, v, subscription, now_ms) : NULL;
     if (message)
         t->post = push_post_begin(&t->sender->poster, t->account, subscription, message,
                                   authorization_of(t, v, subscription), target_posted, t);
@@ -340,26 +334,21 @@ static void target_send(struct target *t, struct store_view *v, int64_t now_ms)
         subscription_destroy(t);
     else if (!t->post && (message || t->is_verification))
         target_posted(t, 0, 0);
-    json_decref(message);
-    json_decref(subscription);
 }
 
 /* One user's slow endpoints must not take all requests. */
 static bool user_may_post(struct push_sender *s, uint64_t account)
 {
     unsigned posts = 0;
-    LIST_EACH(it, next, bucket_of(s, account)) {
-        const struct target *t = container_of(it, struct target, link);
+    LIST_EACH_OF(const struct target, t, bucket_of(s, account), link)
         posts += t->account == account && t->post;
-    }
     return posts < USER_POSTS_MAX;
 }
 
 static void due_send(struct push_sender *s, struct store_view *v)
 {
     int64_t steady_ms = clock_steady_ms(), now_ms = replication_clock_ms(s->services->replication);
-    LIST_EACH(it, next, &s->due) {
-        struct target *t = container_of(it, struct target, due);
+    LIST_EACH_OF(struct target, t, &s->due, due) {
         if (s->poster.posting >= POSTS_MAX)
             break;
         if (!t->post && t->next_ms <= steady_ms && user_may_post(s, t->account))
@@ -481,8 +470,7 @@ int push_sender_start(struct push_sender *s, struct services *services, const ch
         return rc;
     s->services = services;
     s->poster = (struct push_poster){.loop = &s->loop.uv, .resolvers = resolvers, .ca_file = ca_file};
-    uv_timer_init(&s->loop.uv, &s->tick);
-    s->tick.data = s;
+    loop_timer_init(&s->loop.uv, &s->tick, s);
     loop_timer_beat(&s->tick, tick, TICK_OFF_MS);
     rc = loop_start(&s->loop);
     if (rc)
@@ -504,8 +492,7 @@ void push_sender_stop(struct push_sender *s)
 
 void push_sender_free(struct push_sender **sender)
 {
-    struct push_sender *s = *sender;
-    *sender = NULL;
+    struct push_sender *s = PTR_TAKE(*sender);
     pthread_mutex_destroy(&s->lock);
     buf_close(&s->changed);
     buf_close(&s->verifying);

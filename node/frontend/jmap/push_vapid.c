@@ -26,43 +26,38 @@ bool push_vapid_is_offered(struct store_view *v)
 json_t *push_vapid_describe(const struct services *s)
 {
     struct body_hash seed;
-    struct buf key = {0};
+    AUTO_BUF key = {};
     if (!replication_key_derive(s->replication, KEY_PURPOSE, &seed))
         return NULL;
     vapid_public_key(seed.b, &key);
     json_t *described = json_pack("{s:o}", "applicationServerKey", jmap_text(buf_slice(&key)));
     mem_wipe(&seed, sizeof seed);
-    buf_close(&key);
     return described;
 }
 
 static json_t *token_make(const struct services *s, struct slice claims)
 {
     struct body_hash seed;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (!replication_key_derive(s->replication, KEY_PURPOSE, &seed))
         return NULL;
     vapid_authorization(seed.b, claims, &text);
     json_t *token = jmap_text(buf_slice(&text));
     mem_wipe(&seed, sizeof seed);
-    buf_close(&text);
     return token;
 }
 
 /* A token is reused for an hour, so that push services can cache its verification (RFC 8292 section 5). */
 const char *push_vapid_authorization(const struct services *s, json_t *tokens, struct slice url, struct slice domain)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     vapid_claims(url, domain, (replication_clock_ms(s->replication) / 1000 / HOUR_S + TOKEN_HOURS) * HOUR_S, &name);
     size_t claims_n = buf_len(&name);
     buf_printf(&name, "%llx", (unsigned long long)push_vapid_key_id(s));
-    buf_append_byte(&name, 0);
-    const char *key = (const char *)buf_slice(&name).p;
+    const char *key = buf_terminate(&name);
     if (json_object_size(tokens) >= TOKENS_MAX)
         json_object_clear(tokens);
     if (!json_object_get(tokens, key))
         json_object_set_new(tokens, key, token_make(s, slice_first(buf_slice(&name), claims_n)));
-    const char *token = json_get_string(tokens, key);
-    buf_close(&name);
-    return token;
+    return json_get_string(tokens, key);
 }

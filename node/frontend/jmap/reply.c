@@ -41,8 +41,7 @@ static bool encode(void *arg)
 {
     struct encoding *e = arg;
     jmap_json_write(e->value, &e->text);
-    json_decref(e->value);
-    e->value = NULL;
+    json_decref(PTR_TAKE(e->value));
     return false;
 }
 

@@ -198,8 +198,7 @@ void jmap_server_changed(struct jmap_server *server, const struct store_change *
 
 void jmap_server_free(struct jmap_server **server)
 {
-    struct jmap_server *s = *server;
-    *server = NULL;
+    struct jmap_server *s = PTR_TAKE(*server);
     if (!s)
         return;
     conn_counts_free(&s->requests);

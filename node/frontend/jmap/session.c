@@ -5,7 +5,6 @@
 #include "node/frontend/jmap/push.h"
 #include "protocol/jmap/compose.h"
 #include "protocol/jmap/query.h"
-#include "store/preferences.h"
 
 /* ---- capabilities ---- */
 
@@ -135,7 +134,7 @@ static bool share_digest(void *arg, struct slice address, const struct store_sha
 /* It is the same on nodes of one release and configuration, so a client that changes nodes need not fetch the session. */
 json_t *jmap_session_state(struct jmap_context *x)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_put_u64(&text, x->request.credential.account);
     buf_put_bytes(&text, slice_str(x->request.address));
     buf_append_str(&text, MERLION_VERSION);
@@ -144,9 +143,7 @@ json_t *jmap_session_state(struct jmap_context *x)
     store_share_each(x->request.view, x->request.credential.account, NULL, share_digest,
                      &(struct digest){x->request.credential.account, &text});
     jmap_accounts_list(x->request.view, x->request.credential.account, &text);
-    json_t *state = json_sprintf("%llx", (unsigned long long)checksum64(buf_slice(&text)));
-    buf_close(&text);
-    return state;
+    return json_sprintf("%llx", (unsigned long long)checksum64(buf_slice(&text)));
 }
 
 /* ---- accounts ---- */
@@ -186,7 +183,7 @@ json_t *jmap_account_describe(struct jmap_context *x, const struct store_account
 
 static json_t *accounts_describe(struct jmap_context *x)
 {
-    struct buf list = {0};
+    AUTO_BUF list = {};
     struct store_account a;
     char id[JMAP_ID_SIZE];
     json_t *accounts = json_object();
@@ -194,7 +191,6 @@ static json_t *accounts_describe(struct jmap_context *x)
     for (struct reader r = {.in = buf_slice(&list)}; r.in.n > 0;)
         if (store_account_get(x->request.view, read_u64(&r), &a) == 0)
             json_object_set_new(accounts, jmap_account_id(x->request.view, a.id, id), jmap_account_describe(x, &a));
-    buf_close(&list);
     return accounts;
 }
 
@@ -231,14 +227,13 @@ void jmap_session_serve(struct jmap_context *x)
         if (i != JMAP_CORE && i != JMAP_VAPID)
             json_object_set_new(primary, c->urn, jmap_account_json(x->request.view, x->request.credential.account));
     }
-    json_t *session = json_pack("{s:o, s:o, s:o, s:o, s:o}", "capabilities", described, "accounts",
-                                accounts_describe(x), "primaryAccounts", primary, "username",
-                                jmap_text(slice_str(x->request.address)), "state", jmap_session_state(x));
+    json_auto_t *session = json_pack("{s:o, s:o, s:o, s:o, s:o}", "capabilities", described, "accounts",
+                                     accounts_describe(x), "primaryAccounts", primary, "username",
+                                     jmap_text(slice_str(x->request.address)), "state", jmap_session_state(x));
     if (jmap_failed(&x->call))
         jmap_reply_error(x, 503, "the session cannot be read now; try again");
     else if (!urls_add(x, session))
         jmap_reply_error(x, 400, "the Host field is missing or malformed");
     else
         jmap_reply(x, 200, json_incref(session));
-    json_decref(session);
 }

@@ -52,14 +52,12 @@ static json_t *status_json(const struct submission_recipient *r)
         [DELIVERY_FAILED] = {"no", "550 ", "550 5.2.0 The mailbox did not take the message"},
         [DELIVERY_CANCELED] = {"no", "550 ", "550 5.0.0 Canceled"},
     };
-    struct buf reply = {0};
+    AUTO_BUF reply = {};
     if (r->reply.n > 1 && !isdigit(r->reply.p[1])) /* the queue's own begins with the enhanced code */
         buf_append_str(&reply, kinds[r->delivery].code);
     buf_append_slice(&reply, r->reply.n ? r->reply : slice_str(kinds[r->delivery].reply));
-    json_t *status = json_pack("{s:o, s:s, s:s}", "smtpReply", jmap_text(buf_slice(&reply)), "delivered",
-                               kinds[r->delivery].delivered, "displayed", "unknown");
-    buf_close(&reply);
-    return status;
+    return json_pack("{s:o, s:s, s:s}", "smtpReply", jmap_text(buf_slice(&reply)), "delivered",
+                     kinds[r->delivery].delivered, "displayed", "unknown");
 }
 
 static void recipients_add(json_t *record, const struct submission *s)
@@ -80,10 +78,9 @@ static void recipients_add(json_t *record, const struct submission *s)
 /* NULL: the value is not valid. */
 static json_t *record_of(const struct store_object *o, bool is_whole)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct submission s;
-    json_t *record =
-        submission_read(o->value, &arena, &s) ? json_loadb((const char *)s.details.p, s.details.n, 0, NULL) : NULL;
+    json_t *record = submission_read(o->value, &arena, &s) ? json_parse(s.details, 0) : NULL;
     if (record) {
         json_object_set_new(record, "id", jmap_id_json(JMAP_ID_SUBMISSION, o->id));
         json_object_set_new(record, "undoStatus", json_string(undo_names[s.undo]));
@@ -92,7 +89,6 @@ static json_t *record_of(const struct store_object *o, bool is_whole)
         json_object_del(record, "mailFrom");
         json_object_del(record, "parameters");
     }
-    arena_close(&arena);
     return record;
 }
 
@@ -235,13 +231,12 @@ static void submission_query(struct jmap_call *c, struct jmap_query *query)
 static void submission_create(struct jmap_call *c, struct jmap_change *change)
 {
     uint64_t id = jmap_submission_create(c, change);
-    json_t *record = id ? record_find(c, id) : NULL;
+    json_auto_t *record = id ? record_find(c, id) : NULL;
     if (id)
         json_object_set_new(change->result, "id", jmap_id_json(JMAP_ID_SUBMISSION, id));
     for (const struct jmap_field *f = properties; record && f->name; f++)
         if (!json_equal(json_object_get(record, f->name), json_object_get(change->values, f->name)))
             json_object_set(change->result, f->name, json_object_get(record, f->name));
-    json_decref(record);
 }
 
 static void submission_update(struct jmap_call *c, struct jmap_change *change)

@@ -32,8 +32,7 @@ struct jmap_unwrapper *jmap_unwrapper_new(void)
 
 void jmap_unwrapper_free(struct jmap_unwrapper **unwrapper)
 {
-    struct jmap_unwrapper *u = *unwrapper;
-    *unwrapper = NULL;
+    struct jmap_unwrapper *u = PTR_TAKE(*unwrapper);
     lru_close(&u->contents);
     mem_free(u);
 }
@@ -50,7 +49,7 @@ static bool wrapper_take(void *arg, struct slice piece)
 static void unwrapping_run(struct compute_job *job)
 {
     struct unwrapping *u = container_of(job, struct unwrapping, job);
-    struct buf result = {0};
+    AUTO_BUF result = {};
     struct parser_job parse = {.kind = PARSE_UNWRAP,
                                .hash = u->hash,
                                .account = jmap_account(u->call),
@@ -59,7 +58,6 @@ static void unwrapping_run(struct compute_job *job)
     u->status = parsers_run(jmap_services(u->call)->parsers, &parse, &result);
     if (u->status == 0)
         u->content = bytes_copy(buf_slice(&result));
-    buf_close(&result);
 }
 
 static void unwrapping_done(struct task *t)
@@ -124,7 +122,7 @@ static void range_decode(struct jmap_call *c, const struct jmap_blob_id *id, str
                          bool (*take)(void *arg, struct slice piece), void *arg)
 {
     struct jmap_blob_decoder decoder;
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
     jmap_blob_decoder_init(&decoder, id);
     for (; range.n > 0 && jmap_yield(c); range = slice_from(range, PIECE_BYTES)) {
         buf_truncate(&decoded, 0);
@@ -133,7 +131,6 @@ static void range_decode(struct jmap_call *c, const struct jmap_blob_id *id, str
             break;
     }
     jmap_blob_decoder_close(&decoder);
-    buf_close(&decoded);
 }
 
 int jmap_unwrapped_read(struct jmap_call *c, const struct jmap_blob *blob, bool (*take)(void *arg, struct slice piece),

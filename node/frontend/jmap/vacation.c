@@ -71,23 +71,19 @@ static const char *vacation_state(struct jmap_call *c)
 
 static bool is_blank(struct slice text)
 {
-    while (text.n > 0 && isspace(text.p[0]))
-        text = slice_from(text, 1);
-    return text.n == 0;
+    return slice_span(text, " \t\n\v\f\r") == text.n;
 }
 
 /* The text of the reply, in the arena. */
 static char *text_of(struct jmap_call *c, const json_t *record)
 {
     struct slice text = json_slice(json_object_get(record, "textBody"));
-    struct buf converted = {0};
+    AUTO_BUF converted = {};
     if (is_blank(text)) {
         html_text_feed(&(struct html_text){0}, json_slice(json_object_get(record, "htmlBody")), &converted);
         text = is_blank(buf_slice(&converted)) ? SLICE_LITERAL(DEFAULT_TEXT) : slice_trim(buf_slice(&converted));
     }
-    char *copy = arena_str(&c->arena, text);
-    buf_close(&converted);
-    return copy;
+    return arena_str(&c->arena, text);
 }
 
 static json_t *date_json(int64_t ms)
@@ -99,7 +95,7 @@ static json_t *record_of(struct jmap_call *c, const struct stored *s)
 {
     json_t *record = json_pack("{s:n, s:n, s:n, s:n, s:n}", "fromDate", "toDate", "subject", "textBody", "htmlBody");
     if (s->saved.n)
-        json_object_update_new(record, json_loadb((const char *)s->saved.p, s->saved.n, JSON_ALLOW_NUL, NULL));
+        json_object_update_new(record, json_parse(s->saved, JSON_ALLOW_NUL));
     json_object_set_new(record, "isEnabled", json_boolean(s->version));
     if (!s->version)
         return record;
@@ -174,10 +170,9 @@ static int saved_write(struct jmap_call *c, const json_t *record, struct slice b
 /* The commands report no states. The client misses nothing if the record is still the one that it has written. */
 static void state_follow(struct jmap_call *c, const json_t *written)
 {
-    json_t *record = vacation_get(c, SINGLETON, NULL);
+    json_auto_t *record = vacation_get(c, SINGLETON, NULL);
     c->is_contested |= !json_equal(record, written);
     c->data = state_read(c);
-    json_decref(record);
 }
 
 static void vacation_update(struct jmap_call *c, struct jmap_change *change)
@@ -185,7 +180,7 @@ static void vacation_update(struct jmap_call *c, struct jmap_change *change)
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__VacationSet op = MERLION__VACATION_SET__INIT;
     struct stored s = stored_get(jmap_view(c), jmap_user(c));
-    json_t *record = record_of(c, &s);
+    json_auto_t *record = record_of(c, &s);
     json_object_update(record, change->values);
     op.account = jmap_user(c);
     op.interval_s = s.reply.interval_s;
@@ -199,7 +194,6 @@ static void vacation_update(struct jmap_call *c, struct jmap_change *change)
             jmap_fail(c, "serverFail", "the reply was not changed: %s", err_text(status));
         state_follow(c, record);
     }
-    json_decref(record);
 }
 
 static void singleton_refuse(struct jmap_call *c, struct jmap_change *change)

@@ -39,8 +39,7 @@ void packer_free(struct packer **p)
     if (*p == NULL)
         return;
     deflateEnd(&(*p)->z);
-    mem_free(*p);
-    *p = NULL;
+    mem_free(PTR_TAKE(*p));
 }
 
 /* Attachments repeat nothing that is worth looking for: codes for their 64 letters alone make them as small, in a quarter of the time. */
@@ -89,8 +88,7 @@ void unpacker_free(struct unpacker **u)
         return;
     inflateEnd(&(*u)->z);
     mem_free((*u)->portion);
-    mem_free(*u);
-    *u = NULL;
+    mem_free(PTR_TAKE(*u));
 }
 
 static void room_make(struct unpacker *u)
@@ -132,7 +130,6 @@ void unpacker_take(struct unpacker *u, size_t n)
     u->at += n;
     if (u->at < u->end)
         return;
-    mem_free(u->portion);
-    u->portion = NULL;
+    mem_free(PTR_TAKE(u->portion));
     u->at = u->end = 0;
 }

@@ -3,7 +3,6 @@
 #include "node/frontend/listener/internal.h"
 
 #include "base/log.h"
-#include "base/task.h"
 #include "node/frontend/listener/compress.h"
 #include "node/frontend/listener/probe_sockets.h"
 #include "node/core/runtime/proxy_trust.h"

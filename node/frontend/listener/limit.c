@@ -23,8 +23,7 @@ void conn_counts_free(struct conn_counts **a)
         return;
     hash_table_close(&(*a)->by_client, mem_free);
     pthread_mutex_destroy(&(*a)->lock);
-    mem_free(*a);
-    *a = NULL;
+    mem_free(PTR_TAKE(*a));
 }
 
 bool conn_counts_add(struct conn_counts *a, uint64_t client, unsigned max)

@@ -220,10 +220,9 @@ static void acceptor_closed(uv_handle_t *h)
 
 static void acceptor_stop(struct listener *l)
 {
-    struct acceptor *a = l->acceptor;
+    struct acceptor *a = PTR_TAKE(l->acceptor);
     if (!a)
         return;
-    l->acceptor = NULL;
     uv_poll_stop(&a->poll);
     uv_close((uv_handle_t *)&a->poll, acceptor_closed);
     uv_close((uv_handle_t *)&a->retry, acceptor_closed);
@@ -282,8 +281,7 @@ static void end_all(struct task *t)
 {
     struct errand *e = container_of(t, struct errand, task);
     unsigned cut = 0;
-    LIST_EACH(it, tmp, &e->worker->connections) {
-        struct conn *c = container_of(it, struct conn, link);
+    LIST_EACH_OF(struct conn, c, &e->worker->connections, link) {
         if (e->order == ORDER_SHUT_DOWN) {
             conn_shutdown(c, atomic_load(&c->all->drain_quiet_ms));
         } else if (e->order == ORDER_CUT_STALLED && transfer_is_active(c)) {
@@ -348,8 +346,7 @@ void listeners_drain(struct listeners *l, unsigned quiet_ms, unsigned deadline_m
     *d = (struct drain){.all = l, .deadline_ms = clock_steady_ms() + deadline_ms, .done = done, .arg = arg};
     d->cut_ms = d->deadline_ms;
     l->drain = d;
-    uv_timer_init(&l->loop->uv, &d->timer);
-    d->timer.data = d;
+    loop_timer_init(&l->loop->uv, &d->timer, d);
     uv_timer_start(&d->timer, drain_poll, DRAIN_POLL_MS, DRAIN_POLL_MS);
 }
 
@@ -382,6 +379,5 @@ void listeners_free(struct listeners **l)
     conn_counts_free(&(*l)->unanswered);
     metrics_free(&(*l)->own_metrics);
     mem_free((*l)->host_name);
-    mem_free(*l);
-    *l = NULL;
+    mem_free(PTR_TAKE(*l));
 }

@@ -20,12 +20,11 @@ static struct services *services_of(const struct owner_search *o)
 void owner_search_name(struct owner_search *o, struct slice name)
 {
     char ascii[ADDRESS_TEXT_MAX];
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice domain;
     o->domain[0] = 0;
     if (name.n && store_domain_form(&arena, slice_str(address_ascii(domain_part_or_all(name), ascii)), &domain))
         snprintf(o->domain, sizeof o->domain, "%.*s", (int)domain.n, (const char *)domain.p);
-    arena_close(&arena);
 }
 
 void owner_search_login(struct owner_search *o, struct slice user, char name_r[ADDRESS_TEXT_MAX])

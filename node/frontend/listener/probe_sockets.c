@@ -47,11 +47,9 @@ void probe_socket_close(int fd)
 void probe_sockets_shutdown(const void *owner)
 {
     pthread_mutex_lock(&lock);
-    LIST_EACH(it, next, &sockets) {
-        const struct probe_socket *s = container_of(it, struct probe_socket, link);
+    LIST_EACH_OF(const struct probe_socket, s, &sockets, link)
         if (s->owner == owner)
             shutdown(s->fd, SHUT_RDWR);
-    }
     pthread_mutex_unlock(&lock);
 }
 

@@ -41,8 +41,7 @@ struct proxy_watch *proxy_watch_new(void)
 void proxy_watch_free(struct proxy_watch **w)
 {
     pthread_mutex_destroy(&(*w)->lock);
-    mem_free(*w);
-    *w = NULL;
+    mem_free(PTR_TAKE(*w));
 }
 
 static struct balancer *balancer_find(struct proxy_watch *w, const char *address)

@@ -40,10 +40,7 @@ static struct slice word_read(struct reader *r, size_t max)
 
 static void word_copy(struct reader *r, char *out, size_t size)
 {
-    struct slice word = word_read(r, size - 1);
-    if (word.n)
-        memcpy(out, word.p, word.n);
-    out[word.n] = 0;
+    slice_copy(out, size, word_read(r, size - 1));
 }
 
 bool tunnel_open_read(struct slice payload, struct session_peer *client_r, struct handover *login_r)

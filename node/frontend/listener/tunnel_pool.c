@@ -1,5 +1,6 @@
 #include "node/frontend/listener/tunnel_pool.h"
 
+#include "io/loop.h"
 #include "node/frontend/listener/tunnel_frame.h"
 
 enum {
@@ -16,15 +17,10 @@ struct spare {
 
 static _Thread_local struct spare *spares[SPARES_MAX];
 
-static void timer_closed(uv_handle_t *timer)
-{
-    mem_free(timer->data);
-}
-
 static void spare_free(struct spare *s)
 {
     spares[s->slot] = NULL;
-    uv_close((uv_handle_t *)&s->timer, timer_closed);
+    uv_close((uv_handle_t *)&s->timer, loop_free_data);
 }
 
 static void on_closed(void *arg, int status, const char *why)
@@ -69,8 +65,7 @@ void tunnel_pool_put(uv_loop_t *loop, const struct tunnel_link *link)
     }
     struct spare *s = spares[slot] = mem_alloc(sizeof *s);
     *s = (struct spare){.link = *link, .slot = slot};
-    uv_timer_init(loop, &s->timer);
-    s->timer.data = s;
+    loop_timer_init(loop, &s->timer, s);
     uv_timer_start(&s->timer, expired, IDLE_MS, 0);
     stream_events_set(link->stream, &events, s);
     stream_resume(link->stream);

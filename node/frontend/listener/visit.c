@@ -42,8 +42,7 @@ static void row_add(struct session_visit *v, const struct conn *c)
 
 static void worker_visit(struct worker *w, struct session_visit *v)
 {
-    LIST_EACH(it, tmp, &w->connections) {
-        struct conn *c = container_of(it, struct conn, link);
+    LIST_EACH_OF(struct conn, c, &w->connections, link) {
         if (!c->session || c->state == CONN_CLOSED || conn_is_probe(c) || !chosen(&v->choice, c->session))
             continue;
         if (v->n++ < SESSION_ROWS_MAX)
@@ -88,11 +87,9 @@ struct bar {
 static void bar_run(struct task *t)
 {
     struct bar *b = container_of(t, struct bar, task);
-    LIST_EACH(it, tmp, &b->worker->connections) {
-        struct conn *c = container_of(it, struct conn, link);
+    LIST_EACH_OF(struct conn, c, &b->worker->connections, link)
         if (c->session && c->session->client.account == b->account)
             conn_bar(c, "the account was locked or removed, or its password changed");
-    }
     mem_free(b);
 }
 

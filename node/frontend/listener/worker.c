@@ -99,8 +99,7 @@ static void worker_open(struct workers *all, unsigned i)
     ENSURE(loop_init(&w->loop, w->name) == 0);
     uv_idle_init(&w->loop.uv, &w->turn);
     w->turn.data = w;
-    uv_timer_init(&w->loop.uv, &w->tick);
-    w->tick.data = w;
+    loop_timer_init(&w->loop.uv, &w->tick, w);
     loop_timer_beat(&w->tick, tick, TICK_MS);
     if (all->config.backend_new)
         w->backend = all->config.backend_new(all->config.arg, &w->loop);

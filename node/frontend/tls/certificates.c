@@ -2,21 +2,16 @@
 
 #include "base/base64.h"
 #include "base/hash.h"
+#include "base/text.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 static const char lets_encrypt[] = "https://acme-v02.api.letsencrypt.org/directory";
 
 static struct slice word_take(struct slice *rest)
 {
-    size_t n = 0;
-    while (rest->n && rest->p[0] <= ' ')
-        *rest = slice_from(*rest, 1);
-    while (n < rest->n && rest->p[n] > ' ')
-        n++;
-    struct slice word = slice_first(*rest, n);
-    *rest = slice_from(*rest, n + 1);
+    struct slice word = slice_token(rest, "");
+    *rest = slice_from(*rest, 1);
     return word;
 }
 
@@ -207,16 +202,13 @@ void certificates_account_write(const struct certificates_account *a, struct buf
 /* base64url, and not longer than any that there is: what a stranger asks for comes back in the answer. */
 bool certificates_is_token(struct slice s)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (!strchr("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_", s.p[i]) || !s.p[i])
-            return false;
-    return s.n > 0 && s.n <= 128;
+    return s.n > 0 && s.n <= 128 && slice_is_alnum(s, "-_");
 }
 
 int certificates_proof(struct store *s, struct slice token, struct buf *out)
 {
     struct certificates_account a;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!certificates_is_token(token) || store_view_open(s, &v))
         return ERR_NOTFOUND;
     bool there = certificates_account_get(v, &a);
@@ -225,7 +217,6 @@ int certificates_proof(struct store *s, struct slice token, struct buf *out)
         buf_append_byte(out, '.');
         buf_append_slice(out, a.thumbprint);
     }
-    store_view_close(&v);
     return there ? 0 : ERR_NOTFOUND;
 }
 

@@ -176,8 +176,7 @@ static SSL_CTX *given_context(const struct tls_given *g, struct secrets *secrets
     ERR_clear_error(); /* the end of the text is one to the reader */
     if (!own || !key || SSL_CTX_use_cert_and_key(ctx, own, key, chain, 1) != 1) {
         openssl_error(e, "cannot load", "the certificate and its key");
-        SSL_CTX_free(ctx);
-        ctx = NULL;
+        SSL_CTX_free(PTR_TAKE(ctx));
     }
     sk_X509_pop_free(chain, X509_free);
     X509_free(own);
@@ -333,8 +332,7 @@ void tls_free(struct tls **t)
     SSL_CTX_free((*t)->ctx);
     SSL_CTX_free((*t)->legacy);
     pthread_mutex_destroy(&(*t)->lock);
-    mem_free(*t);
-    *t = NULL;
+    mem_free(PTR_TAKE(*t));
 }
 
 static SSL_CTX *context_get(struct tls *t, bool legacy)

@@ -43,12 +43,6 @@ static struct slice primary_of(const struct bindings *b, struct slice address)
                                                              : address;
 }
 
-static uint64_t number_of(struct slice text)
-{
-    uint64_t n = 0;
-    return slice_u64(text, UINT64_MAX, &n) == 0 ? n : 0;
-}
-
 uint64_t binding_mark(struct store_view *v, struct arena *a, struct slice address)
 {
     return store_address_form(a, address, &address) ? store_address_mark(v, address) : 0;
@@ -72,7 +66,7 @@ bool binding_is_lost(const struct bindings *b, struct slice address)
     if (id.n > 0 &&
         (colleague_find(b->view, b->user, address, &a) || store_alias_find(b->view, address, &targets) != 0))
         return true; /* it is not an alias that has grown into a list */
-    return binding_has_passed_on(b->view, b->arena, address, number_of(ical_param(line, "MARK")));
+    return binding_has_passed_on(b->view, b->arena, address, slice_u64_or(ical_param(line, "MARK"), UINT64_MAX, 0));
 }
 
 struct slice binding_id(const struct bindings *b, struct slice address)

@@ -79,7 +79,7 @@ static int64_t cpu_us_of(const struct parser_process *process)
 static int job_run(struct call *c, struct parser_process *process, struct slice arguments, size_t end)
 {
     struct parser_job job = {.kind = PARSE_CALENDAR, .arguments = arguments, .account = c->caller->account};
-    struct buf result = {0};
+    AUTO_BUF result = {};
     int64_t before_us = cpu_us_of(process);
     int rc = parsers_run_in(c->caller->service->parsers, process, &job, c->done >= c->suspects_end, &result);
     c->cpu_us += rc ? CALL_CPU_US / 8 : cpu_us_of(process) - before_us;
@@ -91,7 +91,6 @@ static int job_run(struct call *c, struct parser_process *process, struct slice 
         if (c->done == end || in.in.n == 0)
             break;
     }
-    buf_close(&result);
     return rc;
 }
 
@@ -249,6 +248,5 @@ void calendar_service_free(struct calendar_service **service)
     for (size_t i = 0; i < PROCESSES; i++)
         parser_process_end(&(*service)->processes[i]);
     pthread_mutex_destroy(&(*service)->lock);
-    mem_free(*service);
-    *service = NULL;
+    mem_free(PTR_TAKE(*service));
 }

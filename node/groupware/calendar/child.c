@@ -32,7 +32,7 @@ static void answer_write(const struct calendar_request *request, struct series *
 
 static void item_run(const struct calendar_request *request, struct series *s, struct slice text, struct buf *result)
 {
-    struct buf answer = {0};
+    AUTO_BUF answer = {};
     struct ical_node *calendar = ical_component(ical_parse(s->arena, text), NULL);
     series_read(s, calendar);
     bool is_readable = calendar && s->entry_n <= ICAL_ENTRIES_MAX && *s->budget >= 0;
@@ -41,7 +41,6 @@ static void item_run(const struct calendar_request *request, struct series *s, s
     bool fits = buf_len(&answer) <= CALENDAR_ANSWER_MAX;
     buf_put_u8(result, !is_readable || !fits || *s->budget < 0);
     buf_put_bytes(result, fits ? buf_slice(&answer) : slice_make(NULL, 0));
-    buf_close(&answer);
 }
 
 static struct calendar_zone *floating_zone_open(struct arena *a, struct slice text, int64_t *budget)

@@ -7,7 +7,7 @@
 /* The value may be a list of times or periods. A time in an unknown zone becomes floating. */
 static void property_to_utc(struct series *s, struct ical_node *property)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     struct zoned_time t;
     char text[ICAL_TIME_TEXT_SIZE];
     for (struct slice rest = property->value; rest.n > 0;) {
@@ -22,7 +22,6 @@ static void property_to_utc(struct series *s, struct ical_node *property)
     }
     ical_value_set(property, buf_slice(&value));
     ical_param_remove(property, "TZID");
-    buf_close(&value);
 }
 
 static void component_to_utc(struct series *s, struct ical_node *component)
@@ -70,7 +69,7 @@ static void times_set(const struct series *s, struct ical_node *copy, const stru
 static void expand(struct series *s, struct ical_range range, struct buf *out)
 {
     struct ical_instance *instances;
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     size_t n = series_instances(s, range, &instances);
     ICAL_EACH_ENTRY(entry, s->calendar)
         ICAL_EACH_PROPERTY(property, entry, NULL)
@@ -89,7 +88,6 @@ static void expand(struct series *s, struct ical_range range, struct buf *out)
         arena_reset(&scratch);
     }
     buf_append_str(out, "END:VCALENDAR\r\n");
-    arena_close(&scratch);
 }
 
 /* ---- limits ---- */
@@ -108,7 +106,7 @@ static void overrides_limit(struct series *s, struct ical_range range)
 
 static void periods_limit(struct ical_node *periods, struct ical_range range)
 {
-    struct buf kept = {0};
+    AUTO_BUF kept = {};
     struct ical_time start;
     int64_t end;
     for (struct slice rest = periods->value; rest.n > 0;) {
@@ -119,7 +117,6 @@ static void periods_limit(struct ical_node *periods, struct ical_range range)
     ical_value_set(periods, buf_slice(&kept));
     if (buf_len(&kept) == 0)
         ical_remove(periods);
-    buf_close(&kept);
 }
 
 void series_rewrite(struct series *s, enum calendar_rewrite how, struct ical_range range, struct buf *out)

@@ -1,5 +1,7 @@
 #include "node/groupware/calendar/series.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 /* ---- values ---- */
@@ -128,15 +130,9 @@ static void entry_read(struct series *s, struct series_entry *e)
     s->is_recurring |= id || ical_value(e->node, "RRULE").n > 0 || ical_property(e->node, "RDATE");
 }
 
-static int id_compare(const void *a, const void *b)
-{
-    const int64_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 static void exclusions_read(struct series *s)
 {
-    struct buf ids = {0};
+    AUTO_BUF ids = {};
     int64_t id;
     for (size_t i = 0; i < s->entry_n; i++)
         if (s->entries[i].is_override)
@@ -147,13 +143,12 @@ static void exclusions_read(struct series *s)
                 buf_append(&ids, &id, sizeof id);
     s->excluded = (void *)arena_copy(s->arena, buf_slice(&ids)).p;
     s->excluded_n = buf_len(&ids) / sizeof id;
-    qsort(s->excluded, s->excluded_n, sizeof id, id_compare);
-    buf_close(&ids);
+    qsort(s->excluded, s->excluded_n, sizeof id, order_i64);
 }
 
 bool series_excludes(const struct series *s, int64_t id)
 {
-    return bsearch(&id, s->excluded, s->excluded_n, sizeof id, id_compare);
+    return bsearch(&id, s->excluded, s->excluded_n, sizeof id, order_i64);
 }
 
 void series_read(struct series *s, struct ical_node *calendar)

@@ -83,7 +83,7 @@ static void message_file(struct incoming *in)
 static bool poses_as_colleague(struct incoming *in)
 {
     struct scheduler *s = in->scheduler;
-    struct buf header = {0};
+    AUTO_BUF header = {};
     const struct impostor *found = nullptr;
     struct impostor_mark mark;
     struct slice judged = {};
@@ -104,7 +104,6 @@ static bool poses_as_colleague(struct incoming *in)
         impostor_check_close(&check);
         frame_yield(&s->frame);
     }
-    buf_close(&header);
     return found != nullptr;
 }
 

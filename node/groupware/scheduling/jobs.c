@@ -272,13 +272,12 @@ static double jobs_gauge(void *arg)
 {
     const struct services *services = arg;
     struct store_schedule_job stored = {0};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     unsigned n = 0;
     if (store_view_open(services->store, &v) != 0)
         return 0;
     while (store_schedule_job_next(v, stored.id + 1, &stored) == 0)
         n++;
-    store_view_close(&v);
     return n;
 }
 

@@ -7,7 +7,6 @@
 #include "protocol/backend_senders.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/date.h"
-#include "store/attributes.h"
 #include "store/preferences.h"
 
 enum { TEXT_MAX = 128 * 1024, UID_LINE_MAX = 500, DELEGATES_MAX = 20 };

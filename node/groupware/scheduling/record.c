@@ -91,7 +91,7 @@ void record_write(struct scheduler *s, const struct record *r, const struct itip
 {
     struct number_map seen = {0};
     struct store_account a;
-    struct buf value = {0};
+    AUTO_BUF value = {};
     buf_put_u8(&value, VERSION);
     buf_put_u8(&value, r->is_mailed);
     buf_put_u64(&value, sequence > r->sequence ? sequence : r->sequence);
@@ -110,5 +110,4 @@ void record_write(struct scheduler *s, const struct record *r, const struct itip
         s->bytes += buf_len(&value);
     }
     number_map_close(&seen);
-    buf_close(&value);
 }

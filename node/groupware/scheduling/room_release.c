@@ -38,15 +38,13 @@ static bool is_settled(struct scheduler *s, const struct store_account *room)
 /* Without reading the item. The only binding of a booking is that of its organizer. */
 static bool may_be_orphaned(struct scheduler *s, const struct dav_item *item)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_account organizer;
     struct slice id = schedule_tag_organizer(item->schedule_tag);
     struct bindings b = bindings_read(s->view, &arena, item->account, id.n > 0 ? (struct slice){0} : item->summary);
     id = b.lines.n > 0 ? ical_param(b.lines.slots[0].node, "ID") : id;
-    bool is_orphaned =
-        id.n > 0 && store_dav_account_find(s->view, id, &organizer) != 0 && !store_dav_account_is_removed(s->view, id);
-    arena_close(&arena);
-    return is_orphaned;
+    return id.n > 0 && store_dav_account_find(s->view, id, &organizer) != 0 &&
+           !store_dav_account_is_removed(s->view, id);
 }
 
 static bool booking_release(void *arg, const struct dav_item *item)

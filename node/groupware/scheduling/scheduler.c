@@ -45,8 +45,7 @@ static void closed(uv_handle_t *timer)
 static void body(struct frame *f, void *arg)
 {
     struct scheduler *s = arg;
-    uv_timer_init(&f->loop->uv, &s->patience);
-    s->patience.data = s;
+    loop_timer_init(&f->loop->uv, &s->patience, s);
     s->run(s);
     release(s);
     plan_close(s);

@@ -141,7 +141,7 @@ static int step_run(struct scheduler *s, struct withdrawal *w, struct slice uid,
 static void run(struct scheduler *s)
 {
     struct withdrawal *w = s->arg;
-    struct arena tree = {0};
+    AUTO_ARENA tree = {};
     struct ical_object object;
     bool is_last = ical_validate(&tree, w->calendar, ICAL_ALLOW_METHOD, &object) != ICAL_VALID ||
                    itip_method_of(object.top) != ITIP_REQUEST;
@@ -151,7 +151,6 @@ static void run(struct scheduler *s)
         w->status = i < ATTEMPTS_MAX ? step_run(s, w, object.uid, &is_last) : ERR_BUSY;
     if (w->has_changed && w->is_undo)
         jobs_run(s, imip_key(SLICE_LITERAL(""))); /* the review */
-    arena_close(&tree);
 }
 
 int withdrawal_run(struct services *services, struct withdrawal *w)

@@ -1,6 +1,7 @@
 #include "node/identity/access/access.h"
 
 #include "base/domain_part.h"
+#include "base/json.h"
 #include "node/identity/access/credentials.h"
 #include "node/identity/access/quota_bound.h"
 #include "node/identity/directory/domain_tenure.h"
@@ -11,7 +12,6 @@
 #include "store/store.h"
 #include "store/subaddress.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 
 /* ---- domains and accounts ---- */
@@ -23,8 +23,7 @@ static struct slice primary_domain_of(struct store_view *v, struct slice address
     if (domain.n == 0 || domain.n >= ADDRESS_TEXT_MAX || slice_find(domain, 0) < domain.n)
         return SLICE_LITERAL("");
     address_ascii(domain, text);
-    for (char *c = text; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
+    slice_lower(text, slice_str(text));
     return strlen(text) < PRINCIPAL_DOMAIN_SIZE ? store_domain_primary(v, slice_str(text)) : SLICE_LITERAL("");
 }
 
@@ -299,16 +298,13 @@ static int value_check(struct check *k, const struct access_arg *a, json_t *valu
 static int args_check(struct check *k)
 {
     const struct access_rule *rule = k->rule;
-    const char *name;
-    json_t *value;
-    json_object_foreach(k->request->args, name, value)
-    {
+    JSON_EACH_MEMBER(name, value, k->request->args) {
         if (!arg_find(rule, name) && !arg_is_free(rule, name) && !json_is_false(value))
             return err_set(k->why, ERR_DENIED, "only an administrator can use the argument %s", name);
     }
     bool filtered = (rule->flags & RULE_FILTERED) && k->principal->role != ROLE_USER;
     for (const struct access_arg *a = rule->args; a < rule->args + RULE_ARGS_MAX && a->name; a++) {
-        value = json_object_get(k->request->args, a->name);
+        json_t *value = json_object_get(k->request->args, a->name);
         bool needed = access_is_confined(k->principal) && (a->required || (a == rule->args && !filtered));
         int rc = value ? value_check(k, a, value) : needed ? out_of_reach(k, a->name) : 0;
         if (rc)

@@ -4,7 +4,6 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "node/identity/access/credentials.h"
-#include "node/identity/access/role_grant.h"
 #include "node/identity/auth/routed_secret.h"
 #include "store/attribute_value.h"
 #include "store/safe_defaults.h"

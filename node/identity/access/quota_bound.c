@@ -47,10 +47,9 @@ uint64_t quota_helpdesk_max(struct store_view *v, const struct store_account *us
 
 static int deny_with_size(struct err_detail *e, const char *text, uint64_t size)
 {
-    struct buf written = {0};
+    AUTO_BUF written = {};
     size_write(size, &written);
     err_set(e, ERR_DENIED, "%s %.*s", text, (int)buf_len(&written), (const char *)buf_slice(&written).p);
-    buf_close(&written);
     return ERR_DENIED;
 }
 

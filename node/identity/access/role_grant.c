@@ -1,6 +1,5 @@
 #include "node/identity/access/role_grant.h"
 
-#include "base/hash.h"
 #include "store/command.pb-c.h"
 #include "store/ownership.h"
 
@@ -53,7 +52,7 @@ bool domain_id_prepare_rename(struct store_view *v, struct arena *a, Merlion__At
 {
     char key[RENAMED_KEY_SIZE];
     struct slice before;
-    struct buf names = {0};
+    AUTO_BUF names = {};
     uint64_t id = domain_id(v, from);
     if (id == 0)
         return false;
@@ -66,7 +65,6 @@ bool domain_id_prepare_rename(struct store_view *v, struct arena *a, Merlion__At
     buf_append_slice(&names, slice_first(before, slice_find(before, ' ')));
     attribute_change_expect(a, attributes_command_add(a, set, owner_cluster(), slice_str(key), buf_slice(&names)),
                             before);
-    buf_close(&names);
     return true;
 }
 

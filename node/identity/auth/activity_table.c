@@ -36,8 +36,7 @@ struct activity_table *activity_table_new(size_t accounts_max)
 
 void activity_table_free(struct activity_table **tp)
 {
-    struct activity_table *t = *tp;
-    *tp = NULL;
+    struct activity_table *t = PTR_TAKE(*tp);
     for (size_t i = 0; i < BUCKETS; i++)
         while (t->buckets[i]) {
             struct entry *e = t->buckets[i];

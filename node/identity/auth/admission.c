@@ -32,9 +32,7 @@ bool account_has_provider(struct store_view *v, const struct store_account *a)
 /* 0: never. */
 int64_t credentials_revoked_ms(struct store_view *v, uint64_t account)
 {
-    uint64_t ms = 0;
-    return slice_u64(attribute_value(v, owner_account(account), REVOKED_ATTRIBUTE), INT64_MAX, &ms) == 0 ? (int64_t)ms
-                                                                                                         : 0;
+    return (int64_t)slice_u64_or(attribute_value(v, owner_account(account), REVOKED_ATTRIBUTE), INT64_MAX, 0);
 }
 
 enum credential_kind account_password_kind(struct store_view *v, const struct store_account *a)

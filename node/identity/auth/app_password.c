@@ -119,10 +119,7 @@ bool app_password_name_valid(struct slice name)
 {
     if (name.n == 0 || name.n > APP_PASSWORD_NAME_MAX || name.p[0] == ' ' || name.p[name.n - 1] == ' ')
         return false;
-    for (size_t i = 0; i < name.n; i++)
-        if (name.p[i] < ' ' || name.p[i] == 0x7f)
-            return false;
-    return utf8_valid(name);
+    return !slice_has_control(name) && utf8_valid(name);
 }
 
 bool app_password_allows_client(const struct app_password *p, struct slice client)

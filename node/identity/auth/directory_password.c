@@ -50,8 +50,7 @@ struct directory_binds *directory_binds_new(void)
 void directory_binds_free(struct directory_binds **b)
 {
     pthread_mutex_destroy(&(*b)->lock);
-    mem_free(*b);
-    *b = NULL;
+    mem_free(PTR_TAKE(*b));
 }
 
 /* The proof itself does not depend on the generation, because the lockout record must still recognize the password. */
@@ -88,8 +87,7 @@ static void bind_closed(uv_handle_t *h)
     pthread_mutex_lock(&all->lock);
     list_remove(&b->link);
     pthread_mutex_unlock(&all->lock);
-    LIST_EACH(it, tmp, &b->logins) {
-        struct login *l = container_of(it, struct login, waiting);
+    LIST_EACH_OF(struct login, l, &b->logins, waiting) {
         l->outcome = b->outcome;
         l->credential.version += b->history.generation - l->generation;
         l->detail = b->outcome == LOGIN_ACCEPTED ? NULL : b->check.reason;
@@ -123,10 +121,9 @@ static void record_read(const struct bind *b, struct store_view *v, struct slice
 
 static void record_write(struct bind *b, const struct record *r)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     lockout_write(&r->lockout, &value);
     attribute_update_write(&b->update, buf_slice(&value));
-    buf_close(&value);
 }
 
 /* update: with its callbacks and rounds_max. */
@@ -324,12 +321,10 @@ static struct bind *bind_join(struct login *l)
     struct list *bucket = &all->buckets[get_le32(l->proof.bytes) % BUCKETS];
     struct bind *b = NULL, *created = NULL;
     pthread_mutex_lock(&all->lock);
-    LIST_EACH(it, tmp, bucket) {
-        struct bind *other = container_of(it, struct bind, link);
+    LIST_EACH_OF(struct bind, other, bucket, link)
         if (memcmp(&other->first->proof, &l->proof, sizeof l->proof) == 0 &&
             other->first->guess.at_home == l->guess.at_home && other->first->generation == l->generation)
             b = other;
-    }
     if (!b) {
         b = created = mem_zalloc(sizeof *b);
         b->first = l;

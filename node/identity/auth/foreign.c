@@ -144,7 +144,7 @@ static void text_copy(struct slice text, struct foreign_password *out)
 /* The stored form has no encoding suffix, and digests in base64. */
 static int hash_take(const struct scheme_hash *h, struct foreign_password *out, struct err_detail *e)
 {
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
     int r = 0;
     if (h->scheme->stored)
         buf_printf(&stored, "{%s}", h->scheme->stored);
@@ -156,7 +156,6 @@ static int hash_take(const struct scheme_hash *h, struct foreign_password *out, 
         r = err_set(e, ERR_INVALID, SCHEME_UNSUPPORTED "it is longer than %d characters", PASSWORD_HASH_MAX - 1);
     else
         text_copy(buf_slice(&stored), out);
-    buf_close(&stored);
     return r;
 }
 
@@ -207,9 +206,7 @@ bool foreign_verify(struct slice password, struct slice encoded, struct slice us
 {
     struct parts p;
     struct scheme_hash h;
-    struct buf bytes = {0};
-    bool right = slice_find(password, 0) == password.n && split(encoded, &p, NULL) == 0 &&
-                 parse(&p, 1, &bytes, &h, NULL) == 0 && h.scheme->verify && h.scheme->verify(&h, password, user);
-    buf_close(&bytes);
-    return right;
+    AUTO_BUF bytes = {};
+    return slice_find(password, 0) == password.n && split(encoded, &p, NULL) == 0 &&
+           parse(&p, 1, &bytes, &h, NULL) == 0 && h.scheme->verify && h.scheme->verify(&h, password, user);
 }

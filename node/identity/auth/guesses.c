@@ -32,8 +32,7 @@ void guesses_free(struct guesses **g)
         names_free(&(*g)->homes);
         debts_free(&(*g)->debts);
     }
-    mem_free(*g);
-    *g = NULL;
+    mem_free(PTR_TAKE(*g));
 }
 
 /* ---- passwords ---- */

@@ -121,8 +121,7 @@ void hashing_submit(struct hashing *h, struct hashing_job *j)
 
 void hashing_free(struct hashing **hp)
 {
-    struct hashing *h = *hp;
-    *hp = NULL;
+    struct hashing *h = PTR_TAKE(*hp);
     if (!h)
         return;
     pthread_mutex_lock(&h->lock);

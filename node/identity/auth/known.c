@@ -26,8 +26,7 @@ void known_free(struct known **k)
 {
     if (*k)
         names_free(&(*k)->names);
-    mem_free(*k);
-    *k = NULL;
+    mem_free(PTR_TAKE(*k));
 }
 
 static void name_of(const struct secret *s, const struct login_proof *p, uint8_t name[KNOWN_NAME_N])
@@ -98,9 +97,8 @@ void known_member_up(struct known *k, uint64_t member)
 
 void known_tick(struct known *k, int64_t now_ms, tell_function *tell, void *arg)
 {
-    struct buf head = {0};
+    AUTO_BUF head = {};
     buf_put_u8(&head, TELL_KNOWN);
     secrets_write(k->secrets, now_ms, &head);
     names_tick(k->names, now_ms, buf_slice(&head), tell, arg);
-    buf_close(&head);
 }

@@ -65,7 +65,7 @@ struct hash {
 static size_t bytes_parse(const char *text, uint8_t *out, size_t max)
 {
     char padded[100];
-    struct buf b = {0};
+    AUTO_BUF b = {};
     size_t n = strlen(text);
     if (n == 0 || n > 88)
         return 0;
@@ -73,7 +73,6 @@ static size_t bytes_parse(const char *text, uint8_t *out, size_t max)
     size_t got = base64_decode(slice_str(padded), max, &b) == 0 ? buf_len(&b) : 0;
     if (got > 0)
         memcpy(out, buf_slice(&b).p, got);
-    buf_close(&b);
     return got;
 }
 
@@ -83,9 +82,7 @@ static bool fields_parse(struct slice encoded, struct hash *h)
     int length = 0;
     if (encoded.n >= PASSWORD_HASH_MAX)
         return false;
-    if (encoded.n)
-        memcpy(text, encoded.p, encoded.n);
-    text[encoded.n] = 0;
+    slice_copy(text, sizeof text, encoded);
     int fields = sscanf(text, "$argon2%2[id]$v=19$m=%9u,t=%9u,p=%9u$%88[A-Za-z0-9+/]$%88[A-Za-z0-9+/]%n", type,
                         &h->memory_kib, &h->passes, &h->lanes, salt, out, &length);
     if (fields != 6 || (strcmp(type, "i") != 0 && strcmp(type, "id") != 0))
@@ -138,7 +135,7 @@ static void bytes_write(const uint8_t *p, size_t n, struct buf *out)
 static int hash_make(struct slice password, unsigned memory_kib, unsigned cost, char out[PASSWORD_HASH_MAX])
 {
     struct hash h = {.memory_kib = memory_kib, .passes = cost, .lanes = LANES, .salt_n = SALT_N, .out_n = HASH_N};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (password.n == 0 || password.n > PASSWORD_MAX)
         return ERR_INVALID;
     random_bytes(h.salt, SALT_N);
@@ -152,7 +149,6 @@ static int hash_make(struct slice password, unsigned memory_kib, unsigned cost, 
     ENSURE(buf_len(&text) < PASSWORD_HASH_MAX);
     memcpy(out, buf_slice(&text).p, buf_len(&text));
     out[buf_len(&text)] = 0;
-    buf_close(&text);
     return 0;
 }
 
@@ -214,14 +210,13 @@ bool password_is_weak(struct slice encoded, unsigned cost)
 struct login_proof password_proof(struct slice password, uint64_t account, struct slice encoded)
 {
     struct login_proof proof;
-    struct buf salt = {0};
+    AUTO_BUF salt = {};
     buf_put_u64(&salt, account);
     buf_append_slice(&salt, encoded);
     password = slice_first(password, PASSWORD_MAX);
     if (EVP_PBE_scrypt((const char *)password.p, password.n, buf_slice(&salt).p, buf_len(&salt), 64, 8, 1, 1 << 20,
                        proof.bytes, sizeof proof.bytes) != 1)
         mem_lacking(0);
-    buf_close(&salt);
     return proof;
 }
 

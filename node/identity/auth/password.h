@@ -12,7 +12,6 @@
 enum {
     PASSWORD_MAX = 1024,
     PASSWORD_HASH_MAX = 192,
-    PASSWORD_COST_MIN = 1,
     PASSWORD_COST_MAX = 100,
 };
 

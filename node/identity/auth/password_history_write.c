@@ -21,13 +21,12 @@ static struct password_history history_open(const struct services *s, struct sli
 static Merlion__AttributesSet *history_store(struct attribute_update *u, const struct password_history *h)
 {
     struct buf text = {0};
-    struct buf value = {0};
+    AUTO_BUF value = {};
     password_history_write(h, &text);
     buf_put_u32(&value, h->generation);
     secret_seal(u->services->replication, PASSWORD_HISTORY_ATTRIBUTE, buf_slice(&text), &value);
     Merlion__AttributesSet *set = attribute_update_write(u, buf_slice(&value));
     buf_wipe(&text);
-    buf_close(&value);
     return set;
 }
 
@@ -82,11 +81,10 @@ void password_history_end(struct store_view *v, struct arena *a, Merlion__Attrib
 {
     struct slice name = SLICE_LITERAL(PASSWORD_HISTORY_ATTRIBUTE);
     struct slice stored;
-    struct buf value = {0};
+    AUTO_BUF value = {};
     (void)store_attribute_get(v, owner_account(account), name, &stored);
     buf_put_u32(&value, password_history_generation(stored) + 1);
     if (stored.n > sizeof(uint32_t))
         buf_append_slice(&value, slice_from(stored, sizeof(uint32_t)));
     attributes_command_add(a, set, owner_account(account), name, buf_slice(&value));
-    buf_close(&value);
 }

@@ -246,11 +246,10 @@ struct derived {
 /* Returns the number of bytes, or 0 if the text is not base64 or does not fit. */
 static size_t base64_take(struct slice text, uint8_t *out, size_t max)
 {
-    struct buf bytes = {0};
+    AUTO_BUF bytes = {};
     struct slice decoded = base64_decode(text, max, &bytes) == 0 ? buf_slice(&bytes) : (struct slice){0};
     if (decoded.p)
         memcpy(out, decoded.p, decoded.n);
-    buf_close(&bytes);
     return decoded.n;
 }
 

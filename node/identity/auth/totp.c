@@ -127,7 +127,7 @@ static void login_mark(struct operation *op, struct store_view *v, Merlion__Attr
     struct slice name = SLICE_LITERAL(WEB_LOGINS_ATTRIBUTE);
     struct slice before;
     struct web_logins list;
-    struct buf after = {0};
+    AUTO_BUF after = {};
 
     (void)store_attribute_get(v, op->update.owner, name, &before);
     web_logins_decode(before, &list);
@@ -137,7 +137,6 @@ static void login_mark(struct operation *op, struct store_view *v, Merlion__Attr
     login->second_factor = true;
     web_logins_encode(&list, &after);
     attribute_change_expect(a, attributes_command_add(a, set, op->update.owner, name, buf_slice(&after)), before);
-    buf_close(&after);
 }
 
 static void state_write(struct operation *op, struct store_view *v, struct slice value, int decision)
@@ -159,7 +158,7 @@ static int update_decide(struct attribute_update *u, struct store_view *v, struc
     struct operation *op = container_of(u, struct operation, update);
     struct totp_request *r = op->request;
     struct store_account account;
-    struct buf after = {0};
+    AUTO_BUF after = {};
 
     if (store_account_get(v, r->account, &account) != 0)
         return err_set(&r->why, ERR_NOTFOUND, "no such user");
@@ -173,7 +172,6 @@ static int update_decide(struct attribute_update *u, struct store_view *v, struc
     totp_state_encode(&op->state, &after);
     if (!slice_eq(before, buf_slice(&after)))
         state_write(op, v, buf_slice(&after), rc);
-    buf_close(&after);
     return rc;
 }
 

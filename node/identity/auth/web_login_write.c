@@ -83,10 +83,9 @@ int web_login_write_apply(struct web_login_write *w, struct web_logins *list, ui
 static void history_change_add(struct operation *op, struct store_view *v, Merlion__AttributesSet *set)
 {
     struct attribute_owner owner = owner_account(op->write->account);
-    struct buf after = {0};
+    AUTO_BUF after = {};
     web_history_add(attribute_value(v, owner, WEB_HISTORY_ATTRIBUTE), &op->write->login, &after);
     attributes_command_add(&op->update.arena, set, owner, SLICE_LITERAL(WEB_HISTORY_ATTRIBUTE), buf_slice(&after));
-    buf_close(&after);
 }
 
 /* A one-time link must not outlive a lock either. */
@@ -118,7 +117,7 @@ static int update_decide(struct attribute_update *u, struct store_view *v, struc
     struct web_login_write *w = op->write;
     struct store_account account;
     struct web_logins list;
-    struct buf after = {0};
+    AUTO_BUF after = {};
     if (store_account_get(v, w->account, &account) != 0)
         return ERR_NOTFOUND;
     if (w->password_version && w->password_version != account_password_version(v, &account))
@@ -129,7 +128,6 @@ static int update_decide(struct attribute_update *u, struct store_view *v, struc
     web_logins_encode(&list, &after);
     if (rc == 0 && (!slice_eq(before, buf_slice(&after)) || link_is_void(v, w->account)))
         list_write(op, v, buf_slice(&after));
-    buf_close(&after);
     return rc;
 }
 

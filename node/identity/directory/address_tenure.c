@@ -17,9 +17,8 @@ void address_tenure_restart(struct arena *a, struct Merlion__AttributesSet *set,
 /* 0: never. */
 static int64_t renamed_get(struct store_view *v, uint64_t account)
 {
-    uint64_t time;
     struct slice value = attribute_value(v, owner_account(account), RENAMED_ATTRIBUTE);
-    return slice_u64(value, UINT32_MAX, &time) == 0 ? (int64_t)time : 0;
+    return (int64_t)slice_u64_or(value, UINT32_MAX, 0);
 }
 
 int64_t address_tenure_start(struct store_view *v, const struct store_account *account)

@@ -1,5 +1,6 @@
 #include "node/identity/directory/directory.h"
 
+#include "base/json.h"
 #include "node/identity/directory/credential.h"
 #include "node/identity/directory/old_login.h"
 #include "node/core/runtime/address.h"
@@ -23,7 +24,7 @@ static void default_domain_append(struct store_view *v, char *name, size_t size)
 static void spelling_unify(struct store_view *v, char *name, size_t size)
 {
     char text[ADDRESS_TEXT_MAX];
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     address_to_store(v, slice_str(name), text); /* first: in NFD, the capital of an accented letter is ASCII */
     for (char *c = text; *c; c++)
         if (*c >= 'A' && *c <= 'Z')
@@ -31,7 +32,6 @@ static void spelling_unify(struct store_view *v, char *name, size_t size)
     struct slice primary = store_address_primary(v, &a, slice_str(text));
     if (primary.n < size && !slice_eq(primary, slice_str(name)))
         snprintf(name, size, "%.*s", (int)primary.n, (const char *)primary.p);
-    arena_close(&a);
 }
 
 int directory_login_find(struct store_view *v, char *name, size_t size, int64_t now_ms, struct store_account *account_r)
@@ -63,17 +63,15 @@ struct store_list *directory_list_begin(struct store_view *v, struct slice addre
 /* With manual syncs, nothing would end the failure. */
 static bool is_synced_periodically(struct slice config)
 {
-    json_t *object = json_loadb((const char *)config.p, config.n, 0, NULL);
+    json_auto_t *object = json_parse(config, 0);
     const json_t *interval = json_object_get(object, "sync_interval");
-    bool periodic = !interval || json_integer_value(interval) > 0;
-    json_decref(object);
-    return periodic;
+    return !interval || json_integer_value(interval) > 0;
 }
 
 bool directory_is_outdated(struct store_view *v, struct slice address)
 {
     char text[ADDRESS_TEXT_MAX];
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct slice canonical, failing, config;
     bool outdated = false;
     if (store_attributes_in_use(v, OWNER_DOMAIN) &&
@@ -84,6 +82,5 @@ bool directory_is_outdated(struct store_view *v, struct slice address)
             store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_LDAP), &config) == 0 &&
             is_synced_periodically(config);
     }
-    arena_close(&a);
     return outdated;
 }

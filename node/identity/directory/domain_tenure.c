@@ -5,13 +5,10 @@
 #include "store/arrival.h"
 #include "store/domains.h"
 
-#include <ctype.h>
-
 static struct slice name_of(struct slice address_or_domain, char name[ADDRESS_TEXT_MAX])
 {
     address_ascii(domain_part_or_all(address_or_domain), name);
-    for (char *c = name; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
+    slice_lower(name, slice_str(name));
     return slice_str(name);
 }
 

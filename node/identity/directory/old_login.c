@@ -15,8 +15,7 @@ bool alias_user_find(struct store_view *v, struct slice address, struct store_ac
 
 static int64_t number_take(struct slice *text)
 {
-    uint64_t n = 0;
-    return slice_u64(slice_word(text), INT64_MAX, &n) == 0 ? (int64_t)n : 0;
+    return (int64_t)slice_u64_or(slice_word(text), INT64_MAX, 0);
 }
 
 bool old_login_find(struct store_view *v, struct slice address, int64_t now_ms, struct store_account *account_r,

@@ -8,7 +8,6 @@
 #include "store/domains.h"
 #include "store/subaddress.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 enum { NOTES_MAX = 20, NESTING_MAX = 10, TARGETS_BYTES_MAX = 1000 };
@@ -24,19 +23,16 @@ struct search {
 /* The set has the spelling in the primary domain. */
 static bool is_found(const struct search *s, struct slice address)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     address = store_address_primary(s->view, &a, address);
-    bool found = json_object_getn(s->addresses, (const char *)address.p, address.n) != NULL;
-    arena_close(&a);
-    return found;
+    return json_object_getn(s->addresses, (const char *)address.p, address.n) != NULL;
 }
 
 static void address_add(struct search *s, struct slice address)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     address = store_address_primary(s->view, &a, address);
     json_object_setn_new_nocheck(s->addresses, (const char *)address.p, address.n, json_true());
-    arena_close(&a);
 }
 
 static bool leads_there(const struct search *s, struct slice target)
@@ -44,8 +40,7 @@ static bool leads_there(const struct search *s, struct slice target)
     char lower[ADMIN_ADDRESS_MAX] = "";
     if (target.n == 0 || target.n >= sizeof lower)
         return false;
-    for (size_t i = 0; i < target.n; i++)
-        lower[i] = (char)tolower(target.p[i]);
+    slice_lower(lower, target);
     size_t at = slice_find(target, '@');
     if (json_object_getn(s->addresses, lower + at, target.n - at)) /* "@domain" */
         return true;
@@ -69,7 +64,7 @@ static bool any_leads_there(const struct search *s, const struct place_value *va
 /* The value's entries in the domain, separated by commas. */
 static json_t *targets_text(const struct search *s, const struct place_value *value)
 {
-    struct buf text = {};
+    AUTO_BUF text = {};
     for (struct slice rest = value->text; rest.n > 0 && buf_len(&text) < TARGETS_BYTES_MAX;) {
         const struct slice entry = place_entry_next(value->place->syntax, &rest, nullptr);
         if (slice_ieq(slice_from(entry, slice_find(entry, '@')), s->domain))
@@ -77,9 +72,7 @@ static json_t *targets_text(const struct search *s, const struct place_value *va
     }
     if (buf_len(&text) >= TARGETS_BYTES_MAX)
         buf_append_str(&text, ", ...");
-    json_t *targets = admin_text(buf_slice(&text));
-    buf_close(&text);
-    return targets;
+    return admin_text(buf_slice(&text));
 }
 
 static bool value_check(void *arg, const struct place_value *value)
@@ -150,12 +143,10 @@ static json_t *view_find(struct store_view *v, const struct principal *p, const 
 static json_t *find(struct store *store, const struct principal *p, const char *address,
                     void (*search)(struct search *s))
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(store, &v) != 0)
         return json_array();
-    json_t *found = view_find(v, p, address, search);
-    store_view_close(&v);
-    return found;
+    return view_find(v, p, address, search);
 }
 
 json_t *referrers_of_domain(struct store_view *v, const struct principal *p, struct slice domain)
@@ -180,17 +171,9 @@ json_t *referrers_find_permissions(struct store *store, const struct principal *
     return find(store, p, address, permissions_search);
 }
 
-bool referrers_have(const json_t *referrers, const json_t *referrer)
-{
-    for (size_t i = 0; i < json_array_size(referrers); i++)
-        if (json_equal(json_array_get(referrers, i), referrer))
-            return true;
-    return false;
-}
-
 void referrers_confine(struct store *store, const struct principal *p, json_t *referrers)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!access_is_confined(p))
         return;
     if (store_view_open(store, &v)) {
@@ -202,7 +185,6 @@ void referrers_confine(struct store *store, const struct principal *p, json_t *r
         if (!access_reaches(v, p, json_get_slice(referrer, "name")))
             json_array_remove(referrers, i);
     }
-    store_view_close(&v);
 }
 
 static const char *subject_of(const char *kind)
@@ -258,9 +240,8 @@ void referrers_dormant_report(struct store *store, const struct principal *p, co
     struct store_view *v;
     if (store_view_open(store, &v) != 0)
         return;
-    json_t *notes = referrers_dormant_notes(v, p, address);
+    json_auto_t *notes = referrers_dormant_notes(v, p, address);
     store_view_close(&v);
     for (size_t i = 0; i < json_array_size(notes); i++)
         admin_note(data, json_incref(json_array_get(notes, i)));
-    json_decref(notes);
 }

@@ -20,7 +20,6 @@ json_t *referrers_of_domain(struct store_view *v, const struct principal *p, str
 json_t *referrers_find_with_lists(struct store *s, const char *address);
 /* The lists whose --senders or --send-as name the address, with the kinds "list-sender" and "list-send-as". */
 json_t *referrers_find_permissions(struct store *s, const struct principal *p, const char *address);
-bool referrers_have(const json_t *referrers, const json_t *referrer);
 /* Removes those that lie outside the principal's domains. */
 void referrers_confine(struct store *s, const struct principal *p, json_t *referrers);
 /* A new array of sentences for mailctl, "The alias sales@example.org PREDICATE.", about the first 20. */

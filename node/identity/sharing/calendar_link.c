@@ -83,7 +83,7 @@ const char *calendar_link_make(struct store_view *v, struct arena *a, struct Mer
     char text[2 * SECRET_BYTES + 1];
     char name[NAME_SIZE];
     char *path = arena_alloc(a, PATH_SIZE);
-    struct buf record = {0};
+    AUTO_BUF record = {};
     random_bytes(secret, sizeof secret);
     hex_encode(slice_make(secret, sizeof secret), text);
     (void)snprintf(name, sizeof name, CALENDAR_LINK_ATTRIBUTE "%" PRIu64 "-%d", link->calendar.id, (int)link->level);
@@ -95,7 +95,6 @@ const char *calendar_link_make(struct store_view *v, struct arena *a, struct Mer
     buf_put_u64(&record, (uint64_t)link->created_ms);
     buf_append(&record, hash.b, sizeof hash.b);
     attributes_command_add(a, set, owner_account(owner->id), slice_str(name), buf_slice(&record));
-    buf_close(&record);
     return path;
 }
 

@@ -23,8 +23,8 @@ static struct slice domain_of(struct store_view *v, const struct store_account *
 
 static struct slice without_scheme(struct slice address)
 {
-    const struct slice scheme = SLICE_LITERAL("mailto:");
-    return slice_istarts(address, scheme) ? slice_from(address, scheme.n) : address;
+    slice_iskip(&address, "mailto:");
+    return address;
 }
 
 bool colleague_is(struct store_view *v, uint64_t user, uint64_t other)
@@ -57,15 +57,12 @@ static bool first_account_find(struct store_view *v, struct arena *a, struct sli
 
 bool colleague_find(struct store_view *v, uint64_t user, struct slice address, struct store_account *found_r)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     /* Where another domain's alias leads is that domain's secret. */
-    bool found =
-        store_address_form(&a, without_scheme(address), &address) && first_account_find(v, &a, address, found_r) &&
-        colleague_is(v, user, found_r->id) &&
-        (found_r->id == user || slice_eq(store_domain_primary(v, address_domain(address)), domain_of(v, found_r))) &&
-        store_text_leads_only_to(v, address, found_r);
-    arena_close(&a);
-    return found;
+    return store_address_form(&a, without_scheme(address), &address) && first_account_find(v, &a, address, found_r) &&
+           colleague_is(v, user, found_r->id) &&
+           (found_r->id == user || slice_eq(store_domain_primary(v, address_domain(address)), domain_of(v, found_r))) &&
+           store_text_leads_only_to(v, address, found_r);
 }
 
 bool colleague_address_form(struct store_view *v, struct arena *a, uint64_t user, struct slice address,

@@ -79,14 +79,13 @@ static bool attribute_visit(void *arg, struct slice name, struct slice value)
 void group_share_each(struct store_view *v, uint64_t owner, uint64_t collection, group_share_visitor *each, void *arg)
 {
     struct store_account a;
-    struct buf prefix = {0};
+    AUTO_BUF prefix = {};
     struct slice mark = mark_of(v, &(struct dav_collection){.account = owner, .id = collection});
     if ((collection != DAV_ID_ANY && !mark.n) || store_account_get(v, owner, &a) != 0)
         return;
     struct walk w = {v, domain_of(v, a.address), each, arg};
     prefix_put(v, &a, mark, &prefix);
     store_attribute_each(v, owner_domain(w.domain), buf_slice(&prefix), SLICE_LITERAL(""), attribute_visit, &w);
-    buf_close(&prefix);
 }
 
 void group_share_domain_each(struct store_view *v, uint64_t user, group_share_visitor *each, void *arg)
@@ -243,7 +242,7 @@ int group_edit_begin(struct group_edit *g, struct err_detail *e)
 void group_edit_add(struct group_edit *g, const struct dav_collection *c)
 {
     char fresh[48];
-    struct buf name = {0};
+    AUTO_BUF name = {};
     struct slice mark = mark_of(g->view, c);
     struct slice stored;
     if (!mark.n && !g->level)
@@ -263,5 +262,4 @@ void group_edit_add(struct group_edit *g, const struct dav_collection *c)
         attributes_command_add(g->arena, g->shares->attributes_set, domain, buf_slice(&name), g->value);
         g->collections++;
     }
-    buf_close(&name);
 }

@@ -22,8 +22,7 @@ bool room_booking_parse(struct slice name, enum room_booking *booking_r)
 
 static uint32_t number_take(struct slice *text)
 {
-    uint64_t n;
-    return slice_u64(slice_word(text), ROOM_NUMBER_MAX, &n) == 0 ? (uint32_t)n : 0;
+    return (uint32_t)slice_u64_or(slice_word(text), ROOM_NUMBER_MAX, 0);
 }
 
 struct room room_decode(struct slice stored)

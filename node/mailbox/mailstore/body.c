@@ -35,13 +35,11 @@ static void fetch_end(struct body_fetch *f, int status)
 
 static bool is_referenced(struct body_fetch *f)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content content;
     if (store_view_open(f->worker->services->store, &v))
         return true;
-    bool referenced = store_content_get(v, &f->op->hash, &content) == 0;
-    store_view_close(&v);
-    return referenced;
+    return store_content_get(v, &f->op->hash, &content) == 0;
 }
 
 static bool reads_ahead(const struct backend_body *op)

@@ -144,12 +144,11 @@ static struct slice summary_find(struct store_view *v, const Merlion__EmailEffec
 
 static void effects_note(const struct mailstore_write *w, struct services *s, const Merlion__Result *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (r->n_effects == 0 || store_view_open(s->store, &v))
         return;
     for (size_t i = 0; i < r->n_effects; i++)
         effect_note(s->trace, &w->w, r->effects[i], summary_find(v, r->effects[i]));
-    store_view_close(&v);
 }
 
 bool email_write_applied(struct mailstore_write *w, struct services *s, const Merlion__Result *r)

@@ -48,8 +48,7 @@ bool backend_memory_take(struct backend_memory *m, uint64_t octets)
 
 void backend_memory_end(struct backend_memory **mp)
 {
-    struct backend_memory *m = *mp;
-    *mp = NULL;
+    struct backend_memory *m = PTR_TAKE(*mp);
     if (m == NULL)
         return;
     budget_leave(m->budget, &m->claim);

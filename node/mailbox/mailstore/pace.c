@@ -42,14 +42,13 @@ static uint64_t keywords_stored(struct store_view *v, const struct write *w, uin
  * not resolve the names of the keywords that the message has. */
 static uint64_t keywords_of(struct services *s, const struct write *w, uint64_t messages)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     uint64_t n = w->keyword_n * messages;
     for (unsigned i = 0; i < w->message_n; i++)
         n += w->messages[i].keyword_n;
     if (!steps_write(w) || (messages < 2 && w->kind != WRITE_COPY) || store_view_open(s->store, &v))
         return n;
     n += keywords_stored(v, w, messages);
-    store_view_close(&v);
     return n;
 }
 

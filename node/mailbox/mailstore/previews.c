@@ -164,7 +164,7 @@ static size_t reading_upcoming(void *arg, struct body_hash next_r[READ_HINT_MAX]
 {
     const struct reading *r = arg;
     const struct job *j = r->get.op.owner;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_email e;
     size_t n = 0;
     if (store_view_open(worker_of(j->backend)->services->store, &v))
@@ -173,7 +173,6 @@ static size_t reading_upcoming(void *arg, struct body_hash next_r[READ_HINT_MAX]
     for (size_t i = r->place + 1; i < j->p->n && n < READ_HINT_MAX; i++)
         if (store_email_get(v, j->p->arena, j->p->account, j->p->handles[i], &e) == 0)
             next_r[n++] = e.hash;
-    store_view_close(&v);
     return n;
 }
 

@@ -72,32 +72,26 @@ int backend_script_room(struct backend *b, uint64_t account, struct slice name, 
 
 const char *backend_script_forward_denied(struct backend *b, struct slice address)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(worker_of(b)->services->store, &v))
         return NULL; /* delivery checks again */
-    const char *reason = sieve_forward_denied(v, address);
-    store_view_close(&v);
-    return reason;
+    return sieve_forward_denied(v, address);
 }
 
 unsigned backend_script_redirects_max(struct backend *b)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(worker_of(b)->services->store, &v))
         return SIEVE_REDIRECTS_DEFAULT;
-    unsigned max = sieve_redirects_max(v);
-    store_view_close(&v);
-    return max;
+    return sieve_redirects_max(v);
 }
 
 bool backend_script_mailbox_accepts(struct backend *b, uint64_t account, struct slice name)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(worker_of(b)->services->store, &v))
         return true;
-    bool accepts = sieve_mailbox_accepts(v, account, name);
-    store_view_close(&v);
-    return accepts;
+    return sieve_mailbox_accepts(v, account, name);
 }
 
 /* ---- writes ---- */

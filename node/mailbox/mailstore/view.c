@@ -261,13 +261,12 @@ static bool note_each_one(void *arg, struct slice name, struct slice value)
 /* RFC 5464 3.2.1.1: whom to ask. Everybody's domain has a postmaster. */
 static void server_notes(struct view *view, const struct store_account *a, struct note_each *e)
 {
-    struct buf admin = {0};
+    AUTO_BUF admin = {};
     store_note_each(view->store, a->inbox, ANNOTATION_SERVER, note_each_one, e);
     buf_append_str(&admin, "mailto:postmaster");
     buf_append_slice(&admin, slice_from(a->address, slice_find(a->address, '@')));
     if (!e->ended)
         note_each_one(e, SLICE_LITERAL("/shared/admin"), buf_slice(&admin));
-    buf_close(&admin);
 }
 
 static void view_note_each(struct backend_view *v, const struct mailbox_info *info,

@@ -304,8 +304,7 @@ static void delivery_wait(struct write_flow *f, uint64_t of)
         return;
     }
     d->again_of = of;
-    uv_timer_init(&f->worker->loop->uv, &d->wait);
-    d->wait.data = d;
+    loop_timer_init(&f->worker->loop->uv, &d->wait, d);
     d->flow = f;
     uv_timer_start(&d->wait, wait_over, ANSWER_WAIT_MS, 0);
 }
@@ -698,8 +697,7 @@ static void body_ended(struct body_ending *e)
     p->put.home = home_of(f->worker);
     p->put.record = e->result.record;
     p->put.draft = e->draft;
-    p->put.ahead = e->sending;
-    e->sending = NULL;
+    p->put.ahead = PTR_TAKE(e->sending);
     promise_shorten(p);
     p->put.for_client = true;
     p->put.deadline_ms = backend_deadline(f->worker);

@@ -139,12 +139,11 @@ static size_t upcoming_list(struct cold_reads *c, uint64_t account, const struct
 /* A reader that downloads this message, instead of reading its header or text, will download the next ones too. */
 static bool is_download(struct cold_reads *c, const struct body_get *g, uint64_t count)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content content;
     if (g->from > 0 || store_view_open(c->services->store, &v))
         return false;
     bool is_whole = store_content_get(v, &g->hash, &content) == 0 && count >= content.size;
-    store_view_close(&v);
     return is_whole || count > BLOB_BLOCK;
 }
 
@@ -208,8 +207,7 @@ void cold_reads_free(struct cold_reads **c)
     cold_reader_free(&(*c)->reader);
     read_ahead_free(&(*c)->ahead);
     pthread_mutex_destroy(&(*c)->lock);
-    mem_free(*c);
-    *c = NULL;
+    mem_free(PTR_TAKE(*c));
 }
 
 uint64_t cold_reads_suspect_take(struct cold_reads *c)

@@ -250,8 +250,7 @@ struct storage_monitor *storage_monitor_new(struct services *s, struct metrics *
 
 void storage_monitor_free(struct storage_monitor **m)
 {
-    mem_free(*m);
-    *m = NULL;
+    mem_free(PTR_TAKE(*m));
 }
 
 /* ---- sealing again ---- */

@@ -107,6 +107,5 @@ struct read_ahead *read_ahead_new(struct store *s)
 void read_ahead_free(struct read_ahead **a)
 {
     lru_close(&(*a)->runs);
-    mem_free(*a);
-    *a = NULL;
+    mem_free(PTR_TAKE(*a));
 }

@@ -34,14 +34,13 @@ static bool is_held(struct store_view *v, const struct store_pack *p)
 /* The first pack above `after`. No view stays open during a request. */
 static int pack_after(const struct relocation *r, uint64_t after, struct lookup *l_r, struct err_detail *e)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     *l_r = (struct lookup){0};
     if (store_view_open(r->store, &v))
         return err_set(e, ERR_UNAVAILABLE, "cannot read the metadata store");
     store_pack_each(v, after, first_take, l_r);
     storage_damaged_each(v, damage_match, l_r);
     l_r->held = r->limit == UINT64_MAX && is_held(v, &l_r->pack);
-    store_view_close(&v);
     return 0;
 }
 

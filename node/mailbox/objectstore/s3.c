@@ -149,14 +149,13 @@ static void md5_make(struct s3_request *r)
 {
     uint8_t md5[EVP_MAX_MD_SIZE];
     unsigned n = 0;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (!EVP_Digest(r->content.p, r->content.n, md5, &n, EVP_md5(), NULL)) {
         ERR_clear_error();
         return;
     }
     base64_encode(slice_make(md5, n), &text);
     snprintf(r->content_md5, sizeof r->content_md5, "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
-    buf_close(&text);
 }
 
 /* A bucket with a default retention period answers 400 to an upload without Content-MD5. */
@@ -315,8 +314,7 @@ void s3_free(struct s3 **s)
     idle_close(*s);
     storage_config_close(&(*s)->config);
     pthread_mutex_destroy(&(*s)->lock);
-    mem_free(*s);
-    *s = NULL;
+    mem_free(PTR_TAKE(*s));
 }
 
 struct bucket *s3_bucket(struct s3 *s)

@@ -91,7 +91,7 @@ static void signed_headers_add(struct s3_connection *c, const struct s3_request 
     char date[SIGV4_DATE_SIZE];
     char until[S3_TIME_SIZE];
     struct sigv4_header headers[SIGNED_HEADERS_MAX];
-    struct buf authorization = {0};
+    AUTO_BUF authorization = {};
     size_t n = 0;
     sigv4_date(clock_wall_ms(), date);
     if (r->content_md5[0])
@@ -121,7 +121,6 @@ static void signed_headers_add(struct s3_connection *c, const struct s3_request 
     for (size_t i = 0; i < n; i++)
         libcurl_list_add(&c->curl.headers, "%s: %s", headers[i].name, headers[i].value);
     libcurl_list_add(&c->curl.headers, "Authorization: %s", (const char *)buf_slice(&authorization).p);
-    buf_close(&authorization);
 }
 
 static void headers_make(struct s3_connection *c, const struct s3_request *r, const char *host, const char *path)
@@ -319,6 +318,5 @@ void s3_connection_free(struct s3_connection **c)
     libcurl_request_close(&(*c)->curl);
     curl_multi_cleanup((*c)->multi);
     ERR_clear_error();
-    mem_free(*c);
-    *c = NULL;
+    mem_free(PTR_TAKE(*c));
 }

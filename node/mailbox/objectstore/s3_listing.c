@@ -75,8 +75,7 @@ static bool page_advances(struct listing *l)
         slice_eq(buf_slice(&end), buf_slice(&l->previous)) || slice_eq(buf_slice(&end), buf_slice(&l->landmark));
     l->pages++;
     if ((l->pages & (l->pages - 1)) == 0) {
-        buf_clear(&l->landmark);
-        buf_append_slice(&l->landmark, buf_slice(&end));
+        buf_set(&l->landmark, buf_slice(&end));
     }
     buf_close(&l->previous);
     l->previous = end;

@@ -83,11 +83,9 @@ int s3_retain(struct s3_caller *c, const char *name, const struct bucket_lock *l
 
 int s3_version_destroy(struct s3_caller *c, const char *name, const char *version, struct err_detail *e)
 {
-    struct buf query = {0};
+    AUTO_BUF query = {};
     s3_query_add(&query, "versionId", slice_str(version));
     struct s3_request r = {
         .method = S3_DELETE, .name = name, .query = (const char *)buf_slice(&query).p, .bypass = true};
-    const int rc = c->call(c, &r, e);
-    buf_close(&query);
-    return rc;
+    return c->call(c, &r, e);
 }

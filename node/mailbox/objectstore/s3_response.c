@@ -289,8 +289,7 @@ int s3_response_end(struct s3_response *r, struct bytes **data_r, enum s3_retry 
         return err_set(e, ERR_PROTOCOL, "the object is shorter than expected");
     if (r->data)
         r->data->n = r->received;
-    *data_r = r->data;
-    r->data = NULL;
+    *data_r = PTR_TAKE(r->data);
     return 0;
 }
 

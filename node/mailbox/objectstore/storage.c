@@ -240,7 +240,7 @@ static int change_try(struct storage *st, storage_edit *edit, void *arg, bool *o
 {
     struct storage_change change = {0};
     struct store_tiering *t = &change.present;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_view *v;
     int rc = view_open(st, &v, t, e);
     if (rc)
@@ -259,7 +259,6 @@ static int change_try(struct storage *st, storage_edit *edit, void *arg, bool *o
     }
     buf_close(&change.bucket);
     buf_close(&change.keys);
-    arena_close(&arena);
     return rc;
 }
 
@@ -347,8 +346,7 @@ void storage_free(struct storage **st)
     bytes_unref(&(*st)->sealed_keys);
     storage_keys_wipe(&(*st)->keys);
     pthread_mutex_destroy(&(*st)->lock);
-    mem_free(*st);
-    *st = NULL;
+    mem_free(PTR_TAKE(*st));
 }
 
 const struct cold_access *storage_access(struct storage *st)

@@ -3,6 +3,7 @@
 #include "node/mailbox/objectstore/storage_config.h"
 
 #include "base/json.h"
+#include "base/split.h"
 #include "base/url.h"
 #include "node/core/runtime/fetch.h"
 #include "replication/replication.h"
@@ -14,23 +15,14 @@
 
 enum { VERSION = 1, FLAG_VIRTUAL_HOST = 1, SEALED_MAX = 1024 };
 
-static bool consists_of(struct slice text, const char *punctuation)
-{
-    for (size_t i = 0; i < text.n; i++)
-        if (text.p[i] == 0 || text.p[i] > '~' || (!isalnum(text.p[i]) && !strchr(punctuation, text.p[i])))
-            return false;
-    return true;
-}
-
 bool storage_path_is_valid(struct slice path)
 {
-    if (path.n == 0 || path.p[path.n - 1] == '/' || !consists_of(path, "/._-"))
+    if (path.n == 0 || path.p[path.n - 1] == '/' || !slice_is_alnum(path, "/._-"))
         return false;
     while (path.n) {
-        const struct slice part = slice_first(path, slice_find(path, '/'));
+        const struct slice part = split_next(&path, '/');
         if (part.n == 0 || slice_eq(part, SLICE_LITERAL(".")) || slice_eq(part, SLICE_LITERAL("..")))
             return false;
-        path = slice_from(path, part.n + 1);
     }
     return true;
 }
@@ -55,7 +47,7 @@ static int endpoint_set(struct storage_config *c, struct slice text, struct err_
         return err_set(e, ERR_INVALID, "--endpoint must be a URL such as https://HOST[:PORT]. %s", why);
     if (has_path)
         return err_set(e, ERR_INVALID, "--endpoint must not have a path: use --bucket and --prefix");
-    if (!url.is_address && (!isalnum((uint8_t)url.host[0]) || !consists_of(slice_str(url.host), "._-")))
+    if (!url.is_address && (!isalnum((uint8_t)url.host[0]) || !slice_is_alnum(slice_str(url.host), "._-")))
         return err_set(e, ERR_INVALID, "--endpoint needs a host name, an IPv4 address, or an IPv6 address in brackets");
     text_store(slice_str(url.origin), c->endpoint);
     return 0;
@@ -74,7 +66,7 @@ bool storage_config_is_exposed(const struct storage_config *c)
 
 static int region_set(struct storage_config *c, struct slice value, struct err_detail *e)
 {
-    if (value.n == 0 || !consists_of(value, "._-"))
+    if (value.n == 0 || !slice_is_alnum(value, "._-"))
         return err_set(e, ERR_INVALID, "--region must be a name such as eu-central-1");
     text_store(value, c->region);
     return 0;
@@ -84,7 +76,7 @@ static int bucket_set(struct storage_config *c, struct slice value, struct err_d
 {
     if (slice_find(value, '/') < value.n)
         return err_set(e, ERR_INVALID, "--bucket must be the bucket's name alone; a directory in it is the --prefix");
-    if (value.n == 0 || !isalnum(value.p[0]) || !consists_of(value, "._-"))
+    if (value.n == 0 || !isalnum(value.p[0]) || !slice_is_alnum(value, "._-"))
         return err_set(e, ERR_INVALID, "--bucket must begin with a letter or digit, and may also contain . _ and -");
     text_store(value, c->bucket);
     return 0;
@@ -104,7 +96,7 @@ static int prefix_set(struct storage_config *c, struct slice value, struct err_d
 
 static int access_key_set(struct storage_config *c, struct slice value, struct err_detail *e)
 {
-    if (value.n == 0 || !consists_of(value, "._-+=@:$~"))
+    if (value.n == 0 || !slice_is_alnum(value, "._-+=@:$~"))
         return err_set(e, ERR_INVALID, "--access-key must be the key's ID, without spaces, commas or slashes");
     text_store(value, c->access_key);
     return 0;
@@ -227,14 +219,13 @@ json_t *storage_config_json(const struct storage_config *c)
 void storage_config_encode(const struct storage_config *c, struct replication *r, struct buf *out)
 {
     const char *const texts[PUBLIC_FIELD_N] = {c->endpoint, c->region, c->bucket, c->prefix, c->access_key, c->ca};
-    struct buf sealed = {0};
+    AUTO_BUF sealed = {};
     buf_put_u8(out, VERSION);
     buf_put_u8(out, c->virtual_host ? FLAG_VIRTUAL_HOST : 0);
     for (size_t i = 0; i < PUBLIC_FIELD_N; i++)
         buf_put_bytes(out, slice_str(texts[i]));
     replication_seal(r, SEAL_NAME, slice_str(c->secret_key), &sealed);
     buf_put_bytes(out, buf_slice(&sealed));
-    buf_close(&sealed);
 }
 
 /* The last of values_r is the sealed secret. */
@@ -267,7 +258,7 @@ int storage_config_decode(struct slice stored, struct replication *r, struct sto
     *c_r = (struct storage_config){0};
     int rc = stored_split(stored, &flags, values);
     if (rc == 0 &&
-        (values[0].n == 0 || !memmem(values[0].p, values[0].n, "://", 3) || !consists_of(values[0], ":/[]._-")))
+        (values[0].n == 0 || !memmem(values[0].p, values[0].n, "://", 3) || !slice_is_alnum(values[0], ":/[]._-")))
         rc = ERR_CORRUPT;
     if (rc)
         return err_set(e, rc, "cannot read the bucket's configuration: %s", err_text(rc));

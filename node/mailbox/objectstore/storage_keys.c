@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 
 #define SEAL_NAME SLICE_LITERAL("storage.keys")
 #define MARK "merlion-key-"

@@ -286,10 +286,9 @@ void tiering_stop(struct services *s)
 
 void tiering_free(struct services *s)
 {
-    struct tiering *t = s->tiering;
+    struct tiering *t = PTR_TAKE(s->tiering);
     if (!t)
         return;
-    s->tiering = NULL;
     s->cold = NULL;
     cold_engine_free(&t->engine);
     cold_reads_free(&t->reads);

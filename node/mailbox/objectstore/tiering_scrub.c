@@ -56,12 +56,10 @@ static void damaged_read(struct store_view *v, struct progress *p)
 
 static int damaged_write(struct services *s, struct waiter *w, const struct progress *p, struct err_detail *e)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     for (unsigned i = 0; i < p->damaged_n; i++)
         buf_printf(&text, i ? " %llu" : "%llu", (unsigned long long)p->damaged[i]);
-    int rc = write_setting(s, w, TIERING_SCRUB_DAMAGED, buf_slice(&text), e);
-    buf_close(&text);
-    return rc;
+    return write_setting(s, w, TIERING_SCRUB_DAMAGED, buf_slice(&text), e);
 }
 
 static void damaged_mark(struct progress *p, uint64_t id, bool damaged)
@@ -81,7 +79,7 @@ static void damaged_mark(struct progress *p, uint64_t id, bool damaged)
 
 static int progress_read(struct services *s, struct progress *p)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t;
     int rc = store_view_open(s->store, &v);
     if (rc)
@@ -93,7 +91,6 @@ static int progress_read(struct services *s, struct progress *p)
     p->time_ms = number_get(v, SCRUB_TIME);
     p->requested = number_get(v, SCRUB_REQUESTED);
     damaged_read(v, p);
-    store_view_close(&v);
     return 0;
 }
 

@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/crash.h"
 #include "base/log.h"
-#include "node/core/runtime/behind.h"
 #include "node/mailbox/search/texts/attached.h"
 #include "node/mailbox/search/texts/convert.h"
 #include "node/core/runtime/body_source.h"
@@ -107,12 +106,11 @@ static int octets_write(struct converter *c, const struct body_hash *hash, const
                              .size = a->n,
                              .read = part_read,
                              .arg = &reader};
-    struct buf out = {0};
+    AUTO_BUF out = {};
     int r = a->n > PARSER_ATTACHMENT_MAX ? ERR_INVALID : parsers_run(c->services->parsers, &job, &out);
     if (r == 0 && write(to, buf_slice(&out).p, buf_len(&out)) != (ssize_t)buf_len(&out))
         r = ERR_NOSPACE;
     bytes_unref(&reader.piece.octets);
-    buf_close(&out);
     return r;
 }
 
@@ -141,7 +139,7 @@ static int message_convert(struct converter *c, const struct listed *m)
 {
     struct attachments all;
     struct attachment a;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     int r = 0;
     if (attached_has(c->attached, &m->hash))
         return 0;
@@ -163,7 +161,6 @@ static int message_convert(struct converter *c, const struct listed *m)
         any = buf_slice(&text).p[i] > ' ';
     if (r == 0)
         r = c->write_status = attached_add(c->attached, &m->hash, any ? buf_slice(&text) : slice_make(NULL, 0));
-    buf_close(&text);
     return r;
 }
 
@@ -280,12 +277,11 @@ static void cold_messages_convert(struct converter *c, int64_t end_ms)
 
 static uint64_t tiering_horizon(struct converter *c)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t;
     if (store_view_open(c->services->store, &v))
         return 0;
     store_tiering_get(v, &t);
-    store_view_close(&v);
     return t.cold_bodies ? t.horizon : 0;
 }
 
@@ -401,8 +397,7 @@ struct converter *converter_new(struct services *s, const char *program, uint64_
 
 void converter_free(struct converter **cp)
 {
-    struct converter *c = *cp;
-    *cp = NULL;
+    struct converter *c = PTR_TAKE(*cp);
     deferred_close(&c->deferred);
     mem_free(c->program);
     mem_free(c);

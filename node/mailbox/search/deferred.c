@@ -14,13 +14,12 @@ struct deferred_message {
 
 void deferred_init(struct deferred *d, const struct attached *a)
 {
-    struct buf hashes = {0};
+    AUTO_BUF hashes = {};
     attached_deferred(a, &hashes);
     *d = (struct deferred){.attached = a, .n = buf_len(&hashes) / BODY_HASH_SIZE};
     d->messages = mem_zalloc(d->n * sizeof *d->messages);
     for (size_t i = 0; i < d->n; i++)
         memcpy(d->messages[i].hash.b, hashes.base + i * BODY_HASH_SIZE, BODY_HASH_SIZE);
-    buf_close(&hashes);
 }
 
 void deferred_close(struct deferred *d)
@@ -31,12 +30,10 @@ void deferred_close(struct deferred *d)
 
 static int save(const struct deferred *d)
 {
-    struct buf hashes = {0};
+    AUTO_BUF hashes = {};
     for (size_t i = 0; i < d->n; i++)
         buf_append(&hashes, d->messages[i].hash.b, BODY_HASH_SIZE);
-    int rc = attached_deferred_set(d->attached, buf_slice(&hashes));
-    buf_close(&hashes);
-    return rc;
+    return attached_deferred_set(d->attached, buf_slice(&hashes));
 }
 
 int deferred_add(struct deferred *d, const struct body_hash *hash)

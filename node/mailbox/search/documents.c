@@ -78,8 +78,7 @@ int document_of_message(struct document_source *d, struct document_cache *cache,
     d->is_cached = number_map_get(&cache->offsets, d->content, &at);
     if (d->is_cached) {
         struct reader in = {.in = slice_from(buf_slice(&cache->documents), (size_t)at)};
-        buf_clear(out);
-        buf_append_slice(out, read_bytes(&in, SIZE_MAX));
+        buf_set(out, read_bytes(&in, SIZE_MAX));
         return 0;
     }
     d->job.kind = PARSE_INDEX;

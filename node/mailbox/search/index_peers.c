@@ -307,10 +307,7 @@ static bool silence_record(struct index_peers *p, const struct question_answer *
 /* Rendezvous hashing: the nodes agree on an order for each account, and so share the work. */
 static uint64_t rank_of(uint64_t account, uint64_t node)
 {
-    uint8_t pair[16];
-    put_le64(pair, account);
-    put_le64(pair + 8, node);
-    return checksum64(slice_make(pair, sizeof pair));
+    return checksum64_pair(account, node);
 }
 
 static uint32_t bit_of(uint64_t node)
@@ -320,13 +317,11 @@ static uint32_t bit_of(uint64_t node)
 
 static bool offers_ask(struct index_peers *p, const struct index_need *need)
 {
-    struct buf rest = {0};
+    AUTO_BUF rest = {};
     buf_put_u8(&rest, need->is_in_bucket);
     for (unsigned i = 0; i < need->sample_n; i++)
         buf_put_u64(&rest, need->sample[i]);
-    bool is_answered = ask(p, need->account, 0, buf_slice(&rest));
-    buf_close(&rest);
-    return is_answered;
+    return ask(p, need->account, 0, buf_slice(&rest));
 }
 
 enum peers_outcome index_peers_consult(struct index_peers *p, struct index_need *need, uint64_t bytes_max)
@@ -385,6 +380,5 @@ void index_peers_free(struct index_peers **p)
     question_close(&(*p)->question);
     pthread_mutex_destroy(&(*p)->lock);
     pthread_cond_destroy(&(*p)->wake);
-    mem_free(*p);
-    *p = NULL;
+    mem_free(PTR_TAKE(*p));
 }

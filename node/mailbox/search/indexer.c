@@ -456,8 +456,7 @@ void indexer_free(struct indexer **i)
     document_cache_close(&(*i)->context.cache);
     number_map_close(&(*i)->places);
     mem_free((*i)->accounts);
-    mem_free(*i);
-    *i = NULL;
+    mem_free(PTR_TAKE(*i));
 }
 
 struct indexer *indexer_open(struct services *s, struct index_peers *peers, uint64_t reserve, struct metrics *m)

@@ -180,7 +180,7 @@ void balancer_conditions(const json_t *view, const json_t *reports, const json_t
     const json_t *report = balancer_find(reports, name);
     /* Maintenance stops the load balancer of a drained node, and one that is cut off has a condition for that. */
     const bool is_excused = report && (!is_staying(reports, own) || json_get_bool(own, "cut_off"));
-    struct buf ports = {0};
+    AUTO_BUF ports = {};
     bool omits_sound_node = false; /* otherwise one firewall usually causes both conditions */
     ELEMENTS_EACH(node, json_object_get(own, "unused"))
         omits_sound_node |= !json_member_is(balancer_find(view, json_string_value(node)), "state", WAY_FAILS);
@@ -198,5 +198,4 @@ void balancer_conditions(const json_t *view, const json_t *reports, const json_t
         condition_add_for(
             out, CONDITION_BALANCER_LINES_REJECTED, name,
             "/etc/merlion/haproxy-local.cfg has an error, and is not in effect. See: journalctl -u merlion-balancer");
-    buf_close(&ports);
 }

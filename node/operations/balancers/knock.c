@@ -140,8 +140,7 @@ bool knocks_tick(struct knocks *k, int64_t clock_ms)
         k->rounds++;
         answered_expire(k, now);
     }
-    LIST_EACH(it, next, &k->targets) {
-        struct target *t = container_of(it, struct target, link);
+    LIST_EACH_OF(struct target, t, &k->targets, link) {
         if (t->attempt && now - t->began_ms >= TIMEOUT_MS)
             result_set(t, UV_ETIMEDOUT);
         t->is_due |= is_round && !t->attempt && (!t->is_slow || t->misses == 1 || k->rounds % SLOW_ROUNDS == 0);
@@ -157,8 +156,7 @@ bool knocks_tick(struct knocks *k, int64_t clock_ms)
 json_t *knocks_results(const struct knocks *k)
 {
     json_t *results = json_object();
-    LIST_EACH(it, next, &k->targets) {
-        const struct target *t = container_of(it, struct target, link);
+    LIST_EACH_OF(const struct target, t, &k->targets, link) {
         if (!t->has_answered && t->misses < MISSES_MIN)
             continue;
         const bool had_answered = json_at(k->answered, t->address, t->port) != NULL;
@@ -182,8 +180,7 @@ json_t *knocks_answered(const struct knocks *k)
 void knocks_plan_add(struct knocks *k, const char *owner, const char *address, const char *port, bool is_slow)
 {
     union resolver_address to;
-    LIST_EACH(it, next, &k->targets) {
-        struct target *t = container_of(it, struct target, link);
+    LIST_EACH_OF(struct target, t, &k->targets, link) {
         if (strcmp(t->port, port) == 0 && strcmp(t->address, address) == 0 && strcmp(t->owner, owner) == 0) {
             t->is_planned = true;
             return;
@@ -209,8 +206,7 @@ static void target_free(struct target *t)
 
 void knocks_plan_end(struct knocks *k)
 {
-    LIST_EACH(it, next, &k->targets) {
-        struct target *t = container_of(it, struct target, link);
+    LIST_EACH_OF(struct target, t, &k->targets, link) {
         if (t->is_planned)
             t->is_planned = false;
         else
@@ -233,6 +229,5 @@ void knocks_free(struct knocks **k)
     LIST_EACH(it, next, &(*k)->targets)
         target_free(container_of(it, struct target, link));
     json_decref((*k)->answered);
-    mem_free(*k);
-    *k = NULL;
+    mem_free(PTR_TAKE(*k));
 }

@@ -133,8 +133,7 @@ static int work(struct background_job *job)
 {
     struct drill *d = job->state;
     disruption_follow(&d->follower, job);
-    SSL_CTX_free(d->trust);
-    d->trust = NULL;
+    SSL_CTX_free(PTR_TAKE(d->trust));
     if (d->follower.now.is_leader && !background_is_stopping(job))
         leader_work(d);
     return 0;

@@ -6,6 +6,7 @@
 #include "node/operations/drill/drill.h"
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "node/core/cluster/stop_risks.h"
 #include "node/core/cluster/writes.h"
@@ -13,7 +14,6 @@
 #include "protocol/admin/text.h"
 
 #include <signal.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
@@ -65,11 +65,7 @@ static void step_pass(struct drill *d, json_t *run)
 __attribute__((format(printf, 3, 4))) static void run_fail(struct drill *d, json_t *run, const char *format, ...)
 {
     char text[600];
-    va_list args;
-    va_start(args, format);
-    // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): a false positive
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
+    FORMAT_ARGUMENTS(text, format);
     disruption_end(run, "failed", admin_text(slice_str(text)), now_ms(d));
 }
 

@@ -58,7 +58,7 @@ static void update_plan(struct activity_writer *w, struct store_view *v, const s
 {
     struct update *u = &w->updates[w->n];
     struct slice stored = stored_record(v, p->account);
-    struct buf value = {0};
+    AUTO_BUF value = {};
     if (!activity_decode(stored, &u->record))
         return;
     if (p->use_n) {
@@ -80,13 +80,12 @@ static void update_plan(struct activity_writer *w, struct store_view *v, const s
                                SLICE_LITERAL(ACTIVITY_ATTRIBUTE), buf_slice(&value));
     attribute_change_expect(&w->arena, change, stored);
     change->optional = true;
-    buf_close(&value);
 }
 
 /* Returns whether more accounts may be waiting. */
 static bool batch_plan(struct activity_writer *w)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     uint32_t now = now_s(w);
     if (store_view_open(w->services->store, &v))
         return false;
@@ -96,20 +95,17 @@ static bool batch_plan(struct activity_writer *w)
         for (size_t i = 0; i < n; i++)
             update_plan(w, v, &w->taken[i], &policy, now);
     }
-    store_view_close(&v);
     return n == BATCH_MAX;
 }
 
 /* Is the stored record the one that this change proposed? */
 static bool was_applied(struct activity_writer *w, size_t i)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     ProtobufCBinaryData proposed = w->command.attributes_set->changes[i]->value;
     if (store_view_open(w->services->store, &v))
         return false;
-    bool same = slice_eq(stored_record(v, w->updates[i].pending.account), slice_make(proposed.data, proposed.len));
-    store_view_close(&v);
-    return same;
+    return slice_eq(stored_record(v, w->updates[i].pending.account), slice_make(proposed.data, proposed.len));
 }
 
 /* Other refusals than a conflict, such as that of a removed account, are final. */

@@ -38,7 +38,7 @@ static bool domain_take(void *arg, struct attribute_owner owner)
 /* Advances to the next domain that has attributes. */
 static int domain_next(struct domain_meter *m, struct reading *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     const struct reading previous = *r;
     const struct attribute_owner after = owner_domain(slice_str(previous.name));
     int rc = store_view_open(m->job->services->store, &v);
@@ -50,7 +50,6 @@ static int domain_next(struct domain_meter *m, struct reading *r)
         r->quota = store_domain_number(v, slice_str(r->name), DOMAIN_QUOTA);
         r->measured = store_domain_number(v, slice_str(r->name), DOMAIN_MEASURED);
     }
-    store_view_close(&v);
     return 0;
 }
 

@@ -87,8 +87,7 @@ static int save(struct peer_names *p, struct slice text, struct err_detail *e)
         return 0;
     int rc = peer_addresses_save(p->config->data, text, e);
     if (rc == 0) {
-        buf_clear(&p->saved);
-        buf_append_slice(&p->saved, text);
+        buf_set(&p->saved, text);
     } else if (!p->save_failed) {
         log_event(LOG_WARN, "peer addresses not saved", LOG_S("why", e->text));
     }

@@ -7,14 +7,13 @@
 /* Who had a node's disk or memory could listen in on clients by the secrets that the nodes share. */
 static void secrets_renew(struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice value;
     uint64_t since = 0;
     if (store_view_open(s->store, &v))
         return;
     if (store_setting_get(v, SLICE_LITERAL("member.renew"), &value) == 0 && slice_u64(value, INT64_MAX, &since) == 0)
         secrets_forget(s->secrets, clock_steady_ms() - (replication_time_ms(s->replication) - (int64_t)since));
-    store_view_close(&v);
 }
 
 static int refresh_run(struct background_job *job)

@@ -303,8 +303,7 @@ struct repacker *repacker_new(const struct config *config, const struct checker 
 
 void repacker_free(struct repacker **r)
 {
-    mem_free(*r);
-    *r = NULL;
+    mem_free(PTR_TAKE(*r));
 }
 
 const struct background_calls repack_job = {.run = repack_run};

@@ -76,7 +76,7 @@ static void audit(struct trace *t, const struct event *e)
 
 static void notice_write(const struct unusual_reporter *r, const struct event *e, struct letter *l)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_printf(&text,
                "%s\nThe mail server noticed unusual use of your account {address}:\n\n    %s\n\n"
                "If this was you, for example on a new device or while traveling, you need not\n"
@@ -88,7 +88,6 @@ static void notice_write(const struct unusual_reporter *r, const struct event *e
     letter_begin(l);
     warning_write(&(struct quota_info){0}, slice_str(e->user), r->hostname, l->now_ms, buf_slice(&text), &l->text);
     letter_end(l);
-    buf_close(&text);
 }
 
 /* Straight into INBOX: no Sieve script or forwarding that an intruder may have set applies. */

@@ -61,14 +61,13 @@ static void address_add(struct alert_channels *all, struct store_view *v, struct
 /* Without the setting, only the domain of the host name is known to be the operator's. Another may be a customer's. */
 static void postmaster_add(struct alert_channels *all, struct store_view *v, const char *hostname)
 {
-    struct buf address = {0};
+    AUTO_BUF address = {};
     buf_append_slice(&address, slice_trim(setting_value(v, SETTING_POSTMASTER)));
     for (struct slice d = slice_str(hostname); d.n && !buf_len(&address); d = slice_from(d, slice_find(d, '.') + 1))
         if (store_domain_place(v, d) != DOMAIN_OUTSIDE)
             buf_printf(&address, "postmaster@%.*s", (int)d.n, (const char *)d.p);
     if (buf_len(&address) > 0)
         address_add(all, v, buf_slice(&address), false);
-    buf_close(&address);
 }
 
 static bool accepts_mail(struct store_view *v, struct slice address)
@@ -174,11 +173,9 @@ void alert_channels_close(struct alert_channels *all)
 /* The grave ones first. */
 static json_t *problems_list(const json_t *incident)
 {
-    json_t *list = json_array(), *problem;
+    json_t *list = json_array();
     size_t grave_n = 0;
-    const char *key;
-    json_object_foreach(json_object_get(incident, "problems"), key, problem)
-    {
+    JSON_EACH_MEMBER(key, problem, json_object_get(incident, "problems")) {
         json_t *shown = json_copy(problem);
         json_object_del(shown, "group");
         json_object_del(shown, "planned");
@@ -207,11 +204,10 @@ json_t *alert_test_notification(const char *node, int64_t clock_ms, const char *
     json_t *problem = json_pack("{s:s, s:[s], s:s, s:s, s:s, s:s, s:s, s:b}", "code", "test", "nodes", node, "title",
                                 "This channel receives alerts", "advice", "An operator ran `mailctl alert test`.",
                                 "command", "", "fix", "", "runbook", "guide/monitoring.md#alerts", "grave", false);
-    json_t *incident = json_pack("{s:o, s:s, s:I, s:{s:o}}", "id", json_sprintf("test-%lld", (long long)clock_ms),
-                                 "group", "test", "since_ms", (json_int_t)clock_ms, "problems", "test", problem);
+    json_auto_t *incident = json_pack("{s:o, s:s, s:I, s:{s:o}}", "id", json_sprintf("test-%lld", (long long)clock_ms),
+                                      "group", "test", "since_ms", (json_int_t)clock_ms, "problems", "test", problem);
     json_t *n = alert_notification(incident, 0, cluster, host);
     json_object_set_new(n, "status", json_string("test"));
-    json_decref(incident);
     return n;
 }
 
@@ -239,7 +235,7 @@ static void nodes_write(const char *before, const json_t *nodes, const char *aft
 {
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         buf_append_str(out, i ? ", " : before);
-        buf_append_slice(out, slice_str(json_string_value(json_array_get(nodes, i))));
+        buf_append_slice(out, json_slice_at(nodes, i));
     }
     buf_append_str(out, after);
 }
@@ -301,9 +297,7 @@ static json_t *slack_string(struct slice text)
         else
             buf_append_byte(&out, text.p[i]);
     }
-    json_t *escaped = json_of_slice(buf_slice(&out));
-    buf_close(&out);
-    return escaped;
+    return json_of_buf(&out);
 }
 
 static json_t *slack_message(struct slice all)
@@ -379,21 +373,19 @@ void alert_format(enum alert_channel_kind kind, const json_t *notification, bool
                   struct buf *out)
 {
     const bool is_chat = kind == ALERT_SLACK || kind == ALERT_TEAMS;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (kind != ALERT_ALERTMANAGER) {
         subject_write(notification, &text);
         buf_append_str(&text, is_chat ? "\n\n" : "\n");
     }
     text_write(notification, is_chat ? CHAT_PROBLEMS_MAX : SIZE_MAX, &text);
-    json_t *body = kind == ALERT_SLACK   ? slack_message(buf_slice(&text))
-                   : kind == ALERT_TEAMS ? teams_card(buf_slice(&text))
-                   : kind == ALERT_ALERTMANAGER
-                       ? alertmanager_alerts(notification, buf_slice(&text), regraded, ended_ms)
-                       : NULL;
+    json_auto_t *body = kind == ALERT_SLACK   ? slack_message(buf_slice(&text))
+                        : kind == ALERT_TEAMS ? teams_card(buf_slice(&text))
+                        : kind == ALERT_ALERTMANAGER
+                            ? alertmanager_alerts(notification, buf_slice(&text), regraded, ended_ms)
+                            : NULL;
     if (kind < ALERT_JSON)
         buf_append_slice(out, buf_slice(&text));
     else
         json_append(out, body ? body : notification, JSON_COMPACT);
-    json_decref(body);
-    buf_close(&text);
 }

@@ -1,11 +1,10 @@
 #include "node/operations/monitor/alert_incidents.h"
 
+#include "base/format.h"
 #include "base/json_string.h"
 #include "base/numbers.h"
 #include "node/core/cluster/problems.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum {
@@ -51,20 +50,14 @@ static bool offer(struct alert_ledger *l, const char *key, json_t *record)
 json_t *alert_ledger_get(const struct alert_ledger *l, const char *key, ...)
 {
     char text[KEY_SIZE];
-    va_list ap;
-    va_start(ap, key);
-    vsnprintf(text, sizeof text, key, ap);
-    va_end(ap);
+    FORMAT_ARGUMENTS(text, key);
     return json_object_get(l->records, text);
 }
 
 void alert_ledger_put(struct alert_ledger *l, json_t *record, const char *key, ...)
 {
     char text[KEY_SIZE];
-    va_list ap;
-    va_start(ap, key);
-    vsnprintf(text, sizeof text, key, ap);
-    va_end(ap);
+    FORMAT_ARGUMENTS(text, key);
     if (!json_object_get(record, "rev"))
         json_object_set_new(record, "rev", json_integer(json_get_int(json_object_get(l->records, text), "rev") + 1));
     l->unannounced |= offer(l, text, record);
@@ -73,10 +66,9 @@ void alert_ledger_put(struct alert_ledger *l, json_t *record, const char *key, .
 
 void alert_ledger_write(const struct alert_ledger *l, json_t *more, struct buf *out)
 {
-    json_t *packed = json_pack("{s:i, s:O}", "version", LEDGER_VERSION, "records", l->records);
+    json_auto_t *packed = json_pack("{s:i, s:O}", "version", LEDGER_VERSION, "records", l->records);
     json_object_update_new(packed, more);
     json_append(out, packed, JSON_COMPACT);
-    json_decref(packed);
 }
 
 json_t *alert_ledger_merge(struct alert_ledger *l, json_t *packed)
@@ -175,10 +167,7 @@ const struct alert_level *alert_level_get(const struct list *levels, const char 
 
 static void levels_add(struct list *levels, json_t *problems)
 {
-    const char *key;
-    json_t *problem;
-    json_object_foreach(problems, key, problem)
-    {
+    JSON_EACH_MEMBER(key, problem, problems) {
         if (alert_level_get(levels, key)->key)
             continue;
         struct alert_level *c = mem_alloc(sizeof *c);
@@ -203,22 +192,18 @@ void alert_levels_close(struct list *levels)
 
 void alert_levels_advance(struct list *levels, const struct alert_ledger *l, const struct alert_observation *o)
 {
-    json_t *incident;
-    const char *group;
     levels_add(levels, o->problems);
-    json_object_foreach(l->incidents, group, incident)
-    {
+    JSON_EACH_MEMBER(group, incident, l->incidents) {
         levels_add(levels, alert_incident_problems(incident));
     }
-    LIST_EACH(it, next, levels) {
-        struct alert_level *c = container_of(it, struct alert_level, link);
+    LIST_EACH_OF(struct alert_level, c, levels, link) {
         json_t *problem = json_object_get(o->problems, c->key);
         if (problem)
             rise(c, problem, o);
         else
             fall(c, o);
         c->is_present = problem != NULL;
-        incident = json_object_get(l->incidents, json_get_text(c->problem, "group"));
+        json_t *incident = json_object_get(l->incidents, json_get_text(c->problem, "group"));
         if (c->is_present && json_object_get(alert_incident_problems(incident), c->key)) {
             c->episodes += !c->is_counted;
             c->is_counted = true;
@@ -249,10 +234,7 @@ static void draft_add(struct draft *d, const char *key, json_t *problem)
 static void draft_add_present(struct draft *d, const char *group, const struct list *levels,
                               const struct alert_ledger *l, const struct alert_observation *o)
 {
-    const char *key;
-    json_t *problem;
-    json_object_foreach(o->problems, key, problem)
-    {
+    JSON_EACH_MEMBER(key, problem, o->problems) {
         const struct alert_level *c = alert_level_get(levels, key);
         int64_t level = c->level_ms, top = threshold_ms(problem, o);
         bool is_told = json_object_get(d->problems, key) != NULL;
@@ -305,12 +287,10 @@ static json_t *resolved_record(json_t *last, int64_t absent_ms, const struct ale
 static void group_decide(const char *group, const struct list *levels, struct alert_ledger *l,
                          const struct alert_observation *o)
 {
-    json_t *last = alert_ledger_get(l, "incident/%s", group), *told = alert_incident_problems(last), *problem;
+    json_t *last = alert_ledger_get(l, "incident/%s", group), *told = alert_incident_problems(last);
     struct draft d = {.problems = json_object()};
     int64_t absent_ms = o->clock_ms;
-    const char *key;
-    json_object_foreach(told, key, problem)
-    {
+    JSON_EACH_MEMBER(key, problem, told) {
         const struct alert_level *c = alert_level_get(levels, key);
         if (c->ended_rev != json_get_int(last, "rev"))
             draft_add(&d, key, problem);

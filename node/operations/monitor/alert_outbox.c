@@ -146,7 +146,7 @@ static void webhook_answered(struct fetch *f, const struct fetch_response *r, co
 static void webhook_post(struct attempt *s)
 {
     struct alert_outbox *o = s->outbox;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (!o->http)
         o->http = fetch_client_new(&o->loop->uv);
     if (!o->trust && slice_istarts(slice_str(s->destination), SLICE_LITERAL("https:")) &&
@@ -165,7 +165,6 @@ static void webhook_post(struct attempt *s)
                               .any_status = true,
                               .done = webhook_answered};
     fetch_begin(&s->fetch, o->http);
-    buf_close(&text);
 }
 
 /* ---- mail ---- */
@@ -173,12 +172,11 @@ static void webhook_post(struct attempt *s)
 static void message_write(const struct attempt *s, struct store_view *v, struct buf *out)
 {
     char domain[FROM_DOMAIN_SIZE];
-    struct buf text = {0};
+    AUTO_BUF text = {};
     const char *host = s->outbox->config->hostname;
     from_domain_for_reports(v, host, domain);
     alert_format(s->kind, s->notification, false, 0, &text);
     warning_message_write(slice_str(s->destination), domain[0] ? domain : host, s->clock_ms, buf_slice(&text), out);
-    buf_close(&text);
 }
 
 static void remote_answered(struct task *t)
@@ -336,10 +334,8 @@ static int64_t timer_age_ms(struct alert_outbox *o, const char *key, const json_
 static json_t *owed_take(struct alert_outbox *o, const struct alert_channel *c)
 {
     const bool is_person = c->kind != ALERT_JSON && c->kind != ALERT_ALERTMANAGER;
-    json_t *owed = json_array(), *incident;
-    const char *group;
-    json_object_foreach(o->ledger.incidents, group, incident)
-    {
+    json_auto_t *owed = json_array();
+    JSON_EACH_MEMBER(group, incident, o->ledger.incidents) {
         const json_int_t rev = alert_incident_owed(&o->ledger, incident, c->id);
         if (is_person && json_get_int(incident, "over_ms") && rev % 2 == 1)
             alert_incident_sent(&o->ledger, incident, c->id, rev);
@@ -347,19 +343,15 @@ static json_t *owed_take(struct alert_outbox *o, const struct alert_channel *c)
             json_array_insert(owed, json_get_bool(incident, "grave") ? 0 : json_array_size(owed), incident);
     }
     size_t n = json_array_size(owed);
-    incident = n > 0 ? json_array_get(owed, (size_t)failures_of(o, c->id) % n) : NULL;
-    json_decref(owed);
-    return incident;
+    return n > 0 ? json_array_get(owed, (size_t)failures_of(o, c->id) % n) : NULL;
 }
 
 /* Takes the open incident that has waited longest for its repetition, if that is due. */
 static json_t *refresh_take(struct alert_outbox *o, const struct alert_channel *c, int64_t every_ms)
 {
     char key[400], oldest_key[sizeof key] = "";
-    json_t *oldest = NULL, *incident;
-    const char *group;
-    json_object_foreach(o->ledger.incidents, group, incident)
-    {
+    json_t *oldest = NULL;
+    JSON_EACH_MEMBER(group, incident, o->ledger.incidents) {
         snprintf(key, sizeof key, "%s/%s", c->id, group);
         int64_t age = timer_age_ms(o, key, incident);
         if (alert_incident_is_open(incident) && age >= every_ms) {
@@ -404,10 +396,8 @@ void alert_outbox_init(struct alert_outbox *o, struct metrics *m)
 void alert_outbox_close(struct alert_outbox *o)
 {
     o->closed = true;
-    LIST_EACH(it, next, &o->attempts) {
-        struct attempt *s = container_of(it, struct attempt, link);
+    LIST_EACH_OF(struct attempt, s, &o->attempts, link)
         (s->fetch.transfer ? attempt_end : attempt_report)(s, "the node is stopping");
-    }
     fetch_client_free(&o->http);
     SSL_CTX_free(o->trust);
     alert_channels_close(&o->channels);

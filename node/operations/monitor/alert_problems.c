@@ -1,6 +1,7 @@
 #include "node/operations/monitor/alert_problems.h"
 
 #include "base/json.h"
+#include "base/json_string.h"
 #include "base/numbers.h"
 #include "base/utc.h"
 #include "base/utf8.h"
@@ -18,18 +19,14 @@ json_t *alert_line(const char *text)
 {
     struct buf out = {0};
     for (struct slice rest = slice_str(text); rest.n > 0;) {
-        int32_t code = 0;
-        int n = utf8_step(rest.p, rest.n, &code);
-        if (n <= 0 || code < ' ' || (code >= 0x7f && code < 0xa0))
-            buf_append_byte(&out, n <= 0 ? '?' : ' ');
+        int32_t code;
+        const struct slice character = utf8_take(&rest, &code);
+        if (code < ' ' || (code >= 0x7f && code < 0xa0))
+            buf_append_byte(&out, code < 0 ? '?' : ' ');
         else
-            buf_append(&out, rest.p, (size_t)n);
-        rest = slice_from(rest, n > 0 ? (size_t)n : 1);
+            buf_append_slice(&out, character);
     }
-    buf_append_byte(&out, 0);
-    json_t *line = json_string((const char *)buf_slice(&out).p);
-    buf_close(&out);
-    return line;
+    return json_of_buf(&out);
 }
 
 /* For a row that only alerts use, the detail is the title. So it is for a stopped sender, whom it names. */
@@ -217,12 +214,10 @@ static struct period period_of(json_t *const *answers, unsigned n, const struct 
 
 static const char *crash_cause(const json_t *crashes, const char *node, const json_t *absence)
 {
-    for (size_t i = 0; i < json_array_size(crashes); i++) {
-        const json_t *c = json_array_get(crashes, i);
+    JSON_EACH(c, crashes)
         if (strcmp(json_get_text(c, "node"), node) == 0 && strcmp(json_get_text(c, "cause"), CRASH_CAUSE_PARSER) != 0 &&
             json_get_int(c, "time_ms") >= json_get_int(absence, "from_ms") - CRASH_SLACK_MS)
             return json_get_text(c, "cause");
-    }
     return NULL;
 }
 

@@ -61,7 +61,7 @@ struct alerts {
 
 static json_t *ledger_merge(struct alerts *a, struct slice text)
 {
-    return alert_ledger_merge(a->ledger, text.n > 0 ? json_loadb((const char *)text.p, text.n, 0, NULL) : NULL);
+    return alert_ledger_merge(a->ledger, json_parse(text, 0));
 }
 
 static void files_load(struct alerts *a)
@@ -156,14 +156,12 @@ static void outage_judge(struct alerts *a, json_t *const *answers, unsigned n)
         if (!is_heard)
             return;
     }
-    json_t *crashes = crash_report(a->services->store);
-    json_t *record = alert_outage_find(answers, n, crashes, a->ledger, &a->seen);
+    json_auto_t *crashes = crash_report(a->services->store);
+    json_auto_t *record = alert_outage_find(answers, n, crashes, a->ledger, &a->seen);
     if (!record)
         a->absence.last = (struct alert_alive){0};
     else if (a->decides)
         alert_ledger_put(a->ledger, json_incref(record), "incident/%s", json_get_text(record, "group"));
-    json_decref(record);
-    json_decref(crashes);
 }
 
 /* ---- a round ---- */
@@ -184,7 +182,7 @@ static enum rank own_rank(const struct alerts *a)
 static void asked(void *arg, struct asked *question)
 {
     struct alerts *a = arg;
-    struct buf answer = {0};
+    AUTO_BUF answer = {};
     json_decref(ledger_merge(a, slice_make(question->bytes, question->n)));
     if (!a->outbox.closed)
         flush(&a->outbox);
@@ -195,12 +193,11 @@ static void asked(void *arg, struct asked *question)
         alert_ledger_write(a->ledger, more, &answer);
     }
     asked_answer(&question, buf_slice(&answer));
-    buf_close(&answer);
 }
 
 static void settings_read(struct alerts *a)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct replication_now now;
     replication_now(a->services->replication, &now);
     snprintf(a->outbox.cluster, sizeof a->outbox.cluster, "%016llx", (unsigned long long)now.cluster_id);
@@ -215,7 +212,6 @@ static void settings_read(struct alerts *a)
         (void)snprintf(a->seen.id_suffix, sizeof a->seen.id_suffix, "-%.*s", (int)renewed.n, (const char *)renewed.p);
     a->is_off = setting_equals(v, SETTING_ALERT_TO, "none");
     alert_channels_read(&a->outbox.channels, a->services->replication, v, a->config->hostname);
-    store_view_close(&v);
 }
 
 static void observe(struct alerts *a, json_t *const *answers, unsigned n)
@@ -444,8 +440,7 @@ void alerts_stop(struct alerts *a)
 
 void alerts_free(struct alerts **ap)
 {
-    struct alerts *a = *ap;
-    *ap = NULL;
+    struct alerts *a = PTR_TAKE(*ap);
     if (!a)
         return;
     if (a->ledger->unsaved || buf_len(&a->save.text) > 0) { /* the last job may not have come home */

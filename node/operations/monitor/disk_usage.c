@@ -247,7 +247,7 @@ static void survey_work(struct compute_job *job)
 {
     struct survey *s = container_of(job, struct survey, job);
     const struct services *services = s->usage->services;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     job->more = false;
     s->status = store_view_open(services->store, &v);
     if (s->status)
@@ -259,7 +259,6 @@ static void survey_work(struct compute_job *job)
                     clock_steady_ms() < s->sample_until_ms;
     if (!job->more)
         survey_end(s, v);
-    store_view_close(&v);
 }
 
 static void survey_done(struct task *t)
@@ -328,6 +327,5 @@ void disk_usage_free(struct disk_usage **u)
         mem_free((*u)->older.list);
         mem_free((*u)->newer.list);
     }
-    mem_free(*u);
-    *u = NULL;
+    mem_free(PTR_TAKE(*u));
 }

@@ -96,12 +96,10 @@ json_t *job_report_rows(struct background *b, int64_t now_ms)
 
 void job_report_answer(void *background, struct asked *a)
 {
-    json_t *rows = job_report_rows(background, clock_steady_ms());
-    struct buf text = {0};
+    json_auto_t *rows = job_report_rows(background, clock_steady_ms());
+    AUTO_BUF text = {};
     json_append(&text, rows, JSON_COMPACT);
     asked_answer(&a, buf_slice(&text));
-    buf_close(&text);
-    json_decref(rows);
 }
 
 /* ---- metrics ---- */

@@ -14,7 +14,6 @@
 #include "replication/condition.h"
 
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
 
 enum {
@@ -94,7 +93,7 @@ bool probe_report_is_good(const struct probe_report *report)
 /* Names all failed protocols, and the first one's reason. */
 static void failure_describe(const struct probe_sample *s, struct err_detail *e)
 {
-    struct buf names = {0};
+    AUTO_BUF names = {};
     enum probe_protocol first = first_failure(s);
     for (unsigned i = 0; i < PROBE_PROTOCOLS; i++)
         if (s->results[i].state == PROBE_DOWN)
@@ -104,7 +103,6 @@ static void failure_describe(const struct probe_sample *s, struct err_detail *e)
         err_set(e, 0, "the probe has no result yet");
     else
         err_set(e, 0, "the probe fails%s: %s", (const char *)buf_slice(&names).p, s->results[first].reason);
-    buf_close(&names);
 }
 
 static void failures_count(struct probe *p, const struct round *r)
@@ -416,7 +414,7 @@ bool probe_sees_service(const struct probe *p)
 
 void probe_conditions(const struct probe *p, struct conditions *out)
 {
-    struct buf names = {0};
+    AUTO_BUF names = {};
     const char *reason = NULL;
     for (unsigned i = 0; p->plan.enabled && i < PROBE_PROTOCOLS; i++) {
         if (!has_never_passed(&p->last, i))
@@ -427,7 +425,6 @@ void probe_conditions(const struct probe *p, struct conditions *out)
     if (reason)
         condition_add_for(out, CONDITION_PROBE_NEVER_PASSED, "cluster", "the probe has never passed for %.*s (%s)",
                           (int)buf_len(&names), (const char *)buf_slice(&names).p, reason);
-    buf_close(&names);
 }
 
 void probe_observe(struct probe *p, probe_observer *observer, void *arg)
@@ -492,6 +489,5 @@ void probe_free(struct probe **p)
     if (!*p)
         return;
     SSL_CTX_free((*p)->trust);
-    mem_free(*p);
-    *p = NULL;
+    mem_free(PTR_TAKE(*p));
 }

@@ -199,7 +199,7 @@ static void host_resolve(struct probe_check *c, struct slice name, struct resolv
 static void addresses_set(struct probe_check *c, const struct resolver_answer *group, struct curl_slist **connect_to_r,
                           struct curl_slist **resolve_r)
 {
-    struct buf list = {};
+    AUTO_BUF list = {};
     char address[INET6_ADDRSTRLEN];
     for (unsigned i = 0; i < group->n; i++) {
         resolver_address_text(&group->addresses[(c->client->first_address + i) % group->n], address);
@@ -210,7 +210,6 @@ static void addresses_set(struct probe_check *c, const struct resolver_answer *g
                      (const char *)buf_slice(&list).p);
     SET(c, CURLOPT_CONNECT_TO, *connect_to_r);
     SET(c, CURLOPT_RESOLVE, *resolve_r);
-    buf_close(&list);
 }
 
 static void login_set(struct probe_check *c)
@@ -458,8 +457,7 @@ bool probe_check_poll(struct probe_check *c)
 
 struct probe_outcome probe_check_end(struct probe_check **check)
 {
-    struct probe_check *c = *check;
-    *check = NULL;
+    struct probe_check *c = PTR_TAKE(*check);
     for (; !atomic_load(&c->ended); uv_sleep(ABORT_POLL_MS)) /* a socket may be just about to connect */
         check_abort(c);
     if (c->has_thread)

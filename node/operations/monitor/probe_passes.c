@@ -110,13 +110,12 @@ void probe_passes_add(struct probe_passes *p, const struct probe_plan *plan, enu
 static int record_merge(struct attribute_update *u, struct store_view *, struct slice stored)
 {
     struct probe_pass passes[PROBE_PROTOCOLS];
-    struct buf merged = {};
+    AUTO_BUF merged = {};
     memcpy(passes, container_of(u, struct probe_passes, update)->own, sizeof passes);
     probe_passes_decode(stored, passes);
     probe_passes_encode(passes, &merged);
     if (!slice_eq(stored, buf_slice(&merged)))
         attribute_update_write(u, buf_slice(&merged));
-    buf_close(&merged);
     return 0;
 }
 

@@ -5,9 +5,7 @@
 #include "node/core/config/config.h"
 #include "node/transport/domain/access.h"
 #include "node/pairing/record.h"
-#include "replication/health.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 #define VIA_LOCAL "local"
@@ -139,8 +137,7 @@ static const char *targets_read(const struct services *s, const struct config *c
     plan->public_address = via.n == 0;
     plan->is_local = local;
     hosts_copy(plan->public_name, slice_word(&(struct slice){server.p, server.n}));
-    for (char *p = plan->public_name; *p; p++)
-        *p = (char)tolower((unsigned char)*p);
+    slice_lower(plan->public_name, slice_str(plan->public_name));
     if (!named && !local)
         return "the public host name is unknown; set clients.server";
     hosts_copy(plan->name, slice_str(named ? access.host : c->hostname));

@@ -118,7 +118,7 @@ static void gap_explain(struct uptime *u, const char *cause)
 
 static void pending_save(struct uptime *u)
 {
-    struct buf encoded = {0};
+    AUTO_BUF encoded = {};
     pthread_mutex_lock(&u->lock);
     memcpy(u->pending.release, u->events.release, sizeof u->pending.release);
     if (u->is_dirty || u->save_status)
@@ -129,7 +129,6 @@ static void pending_save(struct uptime *u)
     if (rc && !u->save_status)
         log_event(LOG_WARN, "cannot save the uptime records", LOG_E("code", rc));
     u->save_status = rc;
-    buf_close(&encoded);
 }
 
 /* Writes a part of the pending records, or if there are none, removes expired ones. ERR_BUSY: there are more. */
@@ -373,6 +372,5 @@ void uptime_free(struct uptime **u)
         return;
     question_close(&(*u)->alarm.question);
     buf_close(&(*u)->pending.series);
-    mem_free(*u);
-    *u = NULL;
+    mem_free(PTR_TAKE(*u));
 }

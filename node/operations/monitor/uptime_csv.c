@@ -85,10 +85,8 @@ void uptime_report_csv(const json_t *report, struct buf *out)
               out);
     for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++) {
         const json_t *rows = json_object_get(report, lists[k][0]);
-        for (size_t i = 0; i < json_array_size(rows); i++) {
-            json_t *row = json_array_get(rows, i);
+        JSON_EACH(row, rows)
             row_write(lists[k][1], json_is_string(row) ? json_pack("{s:O}", "text", row) : json_incref(row), out);
-        }
     }
     requests_write(json_object_get(report, "requests"), out);
     outbound_write(json_object_get(report, "outbound"), out);

@@ -356,13 +356,11 @@ void uptime_series_merge(struct buf *series, struct slice other)
 
 static void series_add(struct buf *series, int64_t time_s, struct writer *w)
 {
-    struct buf record = {0};
-    struct buf one = {0};
+    AUTO_BUF record = {};
+    AUTO_BUF one = {};
     writer_finish(w, &record);
     uptime_series_append(&one, (uint32_t)(time_s / UPTIME_HOUR_S), buf_slice(&record));
     uptime_series_merge(series, buf_slice(&one));
-    buf_close(&one);
-    buf_close(&record);
 }
 
 static struct slice text_prepare(const char *text, struct buf *space)
@@ -376,7 +374,7 @@ static struct slice text_prepare(const char *text, struct buf *space)
 
 void uptime_series_add_run(struct buf *series, int64_t start_s, int64_t end_s, uint32_t states, const char *cause)
 {
-    struct buf space = {0};
+    AUTO_BUF space = {};
     struct slice text = text_prepare(cause, &space);
     while (start_s >= 0 && start_s < end_s) {
         struct writer w = {0};
@@ -387,7 +385,6 @@ void uptime_series_add_run(struct buf *series, int64_t start_s, int64_t end_s, u
         series_add(series, hour_s, &w);
         start_s = hour_s + end;
     }
-    buf_close(&space);
 }
 
 void uptime_series_add_tally(struct buf *series, int64_t time_s, const struct uptime_tally *tally)
@@ -399,10 +396,9 @@ void uptime_series_add_tally(struct buf *series, int64_t time_s, const struct up
 
 void uptime_series_add_event(struct buf *series, int64_t time_s, enum uptime_event_kind kind, const char *text)
 {
-    struct buf space = {0};
+    AUTO_BUF space = {};
     struct writer w = {0};
     event_write(&w,
                 &(struct uptime_event){(uint16_t)(time_s % UPTIME_HOUR_S), (uint8_t)kind, text_prepare(text, &space)});
     series_add(series, time_s, &w);
-    buf_close(&space);
 }

@@ -1,12 +1,11 @@
 #include "node/operations/monitor/uptime_sources.h"
 
+#include "base/format.h"
 #include "base/hash.h"
 #include "base/json.h"
 #include "base/numbers.h"
 #include "node/transfer/backup/records.h"
 #include "replication/condition.h"
-
-#include <stdarg.h>
 
 static_assert((int)PROBE_PROTOCOLS == UPTIME_PROTOCOLS, "another protocol needs a new version of the records");
 
@@ -37,8 +36,7 @@ static void cause_write(const struct probe_sample *s, const json_t *health, stru
     enum probe_state worst = probe_sample_has(s, PROBE_DOWN) ? PROBE_DOWN : PROBE_NOT_MEASURED;
     if (s->cut_off)
         buf_append_str(out, "no quorum");
-    for (size_t i = 0; i < json_array_size(problems); i++) {
-        const json_t *problem = json_array_get(problems, i);
+    JSON_EACH(problem, problems) {
         const char *title = json_get_string(problem, "title");
         if (title && can_explain(problem) && buf_len(out) + strlen(title) < PROBLEMS_TEXT_MAX)
             buf_printf(out, "%s%s", buf_len(out) ? "; " : "", title);
@@ -53,17 +51,15 @@ static void cause_write(const struct probe_sample *s, const json_t *health, stru
 
 void uptime_sample_add(const struct probe_sample *s, const json_t *health, struct buf *series)
 {
-    struct buf cause = {};
+    AUTO_BUF cause = {};
     uint32_t states = 0;
     for (unsigned p = 0; p < PROBE_PROTOCOLS; p++)
         states |= uptime_states_make(state_of(s, &s->results[p]), p);
     if (s->is_repeat)
         states = uptime_states_repeat(states);
     cause_write(s, health, &cause);
-    buf_append_byte(&cause, 0);
     uptime_series_add_run(series, s->time_ms / 1000, (s->time_ms + s->interval_ms) / 1000, states,
-                          (const char *)buf_slice(&cause).p);
-    buf_close(&cause);
+                          buf_terminate(&cause));
 }
 
 /* ---- outbound mail ---- */
@@ -134,11 +130,7 @@ __attribute__((format(printf, 4, 5))) static void event_add(struct buf *series, 
                                                             enum uptime_event_kind kind, const char *format, ...)
 {
     char text[2 * UPTIME_TEXT_MAX];
-    va_list args;
-    va_start(args, format);
-    // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): a false positive
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
+    FORMAT_ARGUMENTS(text, format);
     uptime_series_add_event(series, time_ms / 1000, kind, text);
 }
 
@@ -174,14 +166,13 @@ static void release_poll(struct uptime_events *seen, struct store_view *v, uint6
 /* All nodes record the same time and text, which merge into one event. */
 static void drill_poll(struct uptime_events *seen, struct services *s, struct buf *series)
 {
-    json_t *drill = backup_record_get(s, BACKUP_DRILL);
+    json_auto_t *drill = backup_record_get(s, BACKUP_DRILL);
     int64_t time_ms = json_get_int(drill, "time_ms");
     const char *error = json_get_string(drill, "error");
     if (time_ms > 0 && time_ms != seen->drill_ms)
         event_add(series, time_ms, UPTIME_DRILL, "a restore drill %s%s", error ? "failed: " : "passed",
                   error ? error : "");
     seen->drill_ms = time_ms;
-    json_decref(drill);
 }
 
 void uptime_events_poll(struct uptime_events *seen, struct services *s, const struct replication_now *now,

@@ -192,11 +192,9 @@ int uptime_file_save(const char *data_dir, struct slice encoded)
 int uptime_file_load(const char *data_dir, struct uptime_file *f_r)
 {
     char path[PATH_MAX];
-    struct buf bytes = {0};
+    AUTO_BUF bytes = {};
     (void)snprintf(path, sizeof path, "%s/uptime", data_dir);
     uint8_t *start = buf_reserve(&bytes, FILE_MAX);
     ssize_t n = file_read_start(AT_FDCWD, path, start, FILE_MAX);
-    int rc = n < 0 ? err_from_errno(errno) : file_decode(slice_make(start, (size_t)n), f_r);
-    buf_close(&bytes);
-    return rc;
+    return n < 0 ? err_from_errno(errno) : file_decode(slice_make(start, (size_t)n), f_r);
 }

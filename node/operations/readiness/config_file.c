@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/json.h"
 #include "node/core/config/machine.h"
 
 #include <stdio.h>
@@ -33,13 +34,11 @@ static json_t *changes_find(json_t *running, json_t *fresh)
 
 static void pending_describe(struct config_file *f, const struct config *fresh)
 {
-    json_t *values = config_describe(fresh), *changes = changes_find(f->running, values), *value;
-    struct buf keys = {0};
-    const char *id;
+    json_t *values = config_describe(fresh), *changes = changes_find(f->running, values);
+    AUTO_BUF keys = {};
     bool needs_restart = false;
     unsigned n = 0;
-    json_object_foreach(changes, id, value)
-    {
+    JSON_EACH_MEMBER(id, value, changes) {
         needs_restart |= !is_reloadable(id);
         f->changes_listen |= strstr(id, "] listen") != NULL;
         if (n++ < KEYS_NAMED)
@@ -52,7 +51,6 @@ static void pending_describe(struct config_file *f, const struct config *fresh)
     if (n > 0)
         (void)snprintf(f->text, sizeof f->text, "changes in maild.conf are not in effect: %.*s. Run systemctl %s maild",
                        (int)buf_len(&keys), (const char *)buf_slice(&keys).p, needs_restart ? "restart" : "reload");
-    buf_close(&keys);
     json_decref(changes);
     json_decref(values);
 }
@@ -108,10 +106,8 @@ void config_file_reloaded(struct config_file *f, const struct config *fresh, boo
 {
     f->has_reload_failed = !has_tls;
     if (fresh) {
-        json_t *values = config_describe(fresh), *changes = changes_find(f->running, values), *value;
-        const char *id;
-        json_object_foreach(changes, id, value)
-        {
+        json_t *values = config_describe(fresh), *changes = changes_find(f->running, values);
+        JSON_EACH_MEMBER(id, value, changes) {
             if (is_reloadable(id) && (has_tls || !is_tls_key(id)) &&
                 json_object_set(f->running, id, json_object_get(values, id)) != 0)
                 json_object_del(f->running, id);

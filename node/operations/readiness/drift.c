@@ -7,7 +7,6 @@
 #include "node/transport/domain/topology.h"
 #include "replication/condition.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -92,10 +91,7 @@ static void keys_describe(const struct node_configs *all, json_t *ids, unsigned 
 {
     unsigned n = 0;
     struct column c;
-    const char *id;
-    json_t *value;
-    json_object_foreach(ids, id, value)
-    {
+    JSON_EACH_MEMBER(id, value, ids) {
         const unsigned other = judge(all, id, node, &c);
         if (other == c.n || n++ >= KEYS_NAMED)
             continue;
@@ -188,7 +184,7 @@ static uint64_t common_balancers(const struct node_configs *all)
 static void keys_compare(const struct node_configs *all, json_t *ids, unsigned node, struct conditions *out)
 {
     const char *name = all->nodes[node].config->name;
-    struct buf keys = {0};
+    AUTO_BUF keys = {};
     keys_describe(all, ids, node, variation_judge, &keys);
     if (buf_len(&keys) > 0)
         condition_add_for(out, CONDITION_CONFIG_VARIES, name, "its maild.conf differs from that of most nodes: %.*s",
@@ -200,7 +196,6 @@ static void keys_compare(const struct node_configs *all, json_t *ids, unsigned n
                           "its maild.conf differs in keys that must be equal on all nodes: %.*s. This is a problem "
                           "once it has lasted %d minutes",
                           (int)buf_len(&keys), (const char *)buf_slice(&keys).p, DRIFT_CHANGE_MS / 60000);
-    buf_close(&keys);
 }
 
 void drift_notices(const struct node_configs *all, struct conditions *out)
@@ -245,11 +240,9 @@ static unsigned long long reached_by_most(const struct column *c)
 
 json_t *drift_limits(const struct node_configs *all)
 {
-    json_t *raised = json_copy(all->nodes[0].values), *value;
+    json_t *raised = json_copy(all->nodes[0].values);
     struct column c;
-    const char *id;
-    json_object_foreach(all->nodes[0].values, id, value)
-    {
+    JSON_EACH_MEMBER(id, value, all->nodes[0].values) {
         if (column_read(all, id, false, &c) && c.key->agreement == AGREE_LIMIT && c.values[0] &&
             reached_by_most(&c) > number_of(c.values[0]))
             json_object_set_new(raised, id, json_sprintf("%llu", reached_by_most(&c)));

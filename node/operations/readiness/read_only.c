@@ -48,14 +48,13 @@ const char *read_only_why_not(const struct read_only *r)
 
 static void settings_read(struct read_only *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(r->services->store, &v))
         return;
     r->facts.setting = setting_equals(v, SETTING_QUORUM_LOSS_READ, "all")       ? READ_ONLY_ALL
                        : setting_equals(v, SETTING_QUORUM_LOSS_READ, "webmail") ? READ_ONLY_WEBMAIL
                                                                                 : READ_ONLY_OFF;
     r->facts.limit_ms = 1000 * (int64_t)setting_number(v, SETTING_QUORUM_LOSS_READ_S, INT32_MAX);
-    store_view_close(&v);
 }
 
 /* ---- with a quorum ---- */
@@ -176,6 +175,5 @@ struct read_only *read_only_new(struct services *s, struct task_queue *home, str
 void read_only_free(struct read_only **r)
 {
     local_attributes_close();
-    mem_free(*r);
-    *r = NULL;
+    mem_free(PTR_TAKE(*r));
 }

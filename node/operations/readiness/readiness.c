@@ -2,7 +2,6 @@
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "io/loop.h"
 #include "node/identity/directory/ldap/service.h"
 #include "node/frontend/listener/capacity.h"
 #include "node/operations/readiness/config_file.h"
@@ -82,7 +81,7 @@ static void config_read(struct readiness *r, struct member_config *m)
 {
     const struct slice text = bytes_slice(m->part.bytes);
     json_auto_t *before = m->json;
-    m->json = json_loadb((const char *)text.p, text.n, 0, nullptr);
+    m->json = json_parse(text, 0);
     if (before && m->json && !(are_equal_in(before, m->json, "values") && are_equal_in(before, m->json, "sni_names")))
         r->change_until_ms = m == r->members ? 0 : clock_steady_ms() + DRIFT_CHANGE_MS;
     config_free(&m->config);
@@ -463,6 +462,5 @@ void readiness_free(struct readiness **r)
     buf_close(&(*r)->differences);
     json_decref((*r)->limits);
     conditions_close(&(*r)->notices);
-    mem_free(*r);
-    *r = NULL;
+    mem_free(PTR_TAKE(*r));
 }

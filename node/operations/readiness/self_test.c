@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/probe_account.h"
 #include "io/pem.h"
 #include "io/resolver.h"
@@ -305,20 +306,12 @@ json_t *sni_names(struct tls *tls)
     return list.names;
 }
 
-static bool names_have(const json_t *names, const json_t *name)
-{
-    for (size_t i = 0; i < json_array_size(names); i++)
-        if (json_equal(json_array_get(names, i), name))
-            return true;
-    return false;
-}
-
 /* Each name counts for the first node that has it. */
 static bool is_common(const struct node_configs *all, unsigned node, const json_t *name)
 {
     unsigned serving = 0, having = 0;
     for (unsigned i = 0; i < all->n; i++) {
-        bool has = all->nodes[i].config->clients && names_have(all->nodes[i].sni_names, name);
+        bool has = all->nodes[i].config->clients && json_array_has(all->nodes[i].sni_names, name);
         if (has && i < node)
             return false;
         serving += all->nodes[i].config->clients;
@@ -344,14 +337,12 @@ static bool is_served(struct tls *tls, const char *name, time_t now, bool may_be
 static void sni_test(struct tls *tls, const struct node_configs *all, time_t now, struct fault *fault)
 {
     for (unsigned i = 0; all->nodes[0].config->clients && i < all->n; i++)
-        for (size_t k = 0; k < json_array_size(all->nodes[i].sni_names); k++) {
-            const json_t *name = json_array_get(all->nodes[i].sni_names, k);
+        JSON_EACH(name, all->nodes[i].sni_names)
             if (json_is_string(name) && is_common(all, i, name) &&
                 !is_served(tls, json_string_value(name), now, all->awaits_change))
                 fault_add(fault, DUTIES_CLIENTS,
                           "it has no valid TLS certificate for a name that most nodes have one for. Compare the [tls "
                           "NAME] sections of maild.conf and their files, and run systemctl reload maild");
-        }
 }
 
 /* ---- sessions ---- */
@@ -487,14 +478,13 @@ static int64_t sni_result(struct self_test *t, const struct node_configs *all, s
 /* Without the others' ca_file, a node cannot judge its certificate. Only mail for routes can then need that CA. */
 static unsigned untrusted_duties(const struct self_test *t, const struct node_configs *all)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     bool lacks_ca_file = false;
     for (unsigned i = 1; i < all->n; i++)
         lacks_ca_file |= all->nodes[i].config->queue_ca_file && !all->nodes[0].config->queue_ca_file;
     if (!lacks_ca_file || store_view_open(t->services->store, &v) != 0)
         return DUTIES_ALL; /* without the CA, it cannot verify other servers either */
     const bool has_routes = setting_value(v, SETTING_QUEUE_ROUTES).n > 0;
-    store_view_close(&v);
     return has_routes && !all->awaits_change ? DUTIES_OUTBOUND : 0;
 }
 
@@ -534,6 +524,5 @@ void self_test_free(struct self_test **t)
         return;
     dialog_close(&(*t)->dialog);
     SSL_CTX_free((*t)->tls);
-    mem_free(*t);
-    *t = NULL;
+    mem_free(PTR_TAKE(*t));
 }

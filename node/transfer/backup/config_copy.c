@@ -67,7 +67,7 @@ static void files_add(struct copy *c, const struct config *config)
 
 static bool is_stored(struct services *s, const char *setting, struct slice bytes)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice sealed;
     struct buf stored = {0};
     if (store_view_open(s->store, &v))
@@ -75,7 +75,6 @@ static bool is_stored(struct services *s, const char *setting, struct slice byte
     bool is_same = store_setting_get(v, slice_str(setting), &sealed) == 0 &&
                    secret_has_current_key(s->replication, sealed) &&
                    secret_open(s->replication, setting, sealed, &stored) == 0 && slice_eq(buf_slice(&stored), bytes);
-    store_view_close(&v);
     buf_wipe(&stored);
     return is_same;
 }
@@ -85,7 +84,7 @@ static int own_update(struct background_job *job, struct waiter *w)
 {
     const struct config *running = job->state;
     struct copy c = {.omission = &job->work_error};
-    struct buf sealed = {0};
+    AUTO_BUF sealed = {};
     struct config *fresh = NULL;
     struct stat st;
     char setting[NAME_SIZE];
@@ -99,7 +98,6 @@ static int own_update(struct background_job *job, struct waiter *w)
     }
     config_free(&fresh);
     buf_wipe(&c.bytes);
-    buf_close(&sealed);
     return rc;
 }
 
@@ -195,11 +193,10 @@ static bool copy_extract(void *arg, struct slice setting, struct slice sealed)
 unsigned config_copies_extract(struct store *store, struct slice keys, const char *data)
 {
     struct extraction x = {.keys = keys};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     (void)snprintf(x.directory, sizeof x.directory, "%s/" CONFIG_COPY_DIRECTORY, data);
     if (!tree_remove(x.directory) || keys.n == 0 || store_view_open(store, &v))
         return 0;
     store_setting_each(v, SLICE_LITERAL(PREFIX), copy_extract, &x);
-    store_view_close(&v);
     return x.nodes;
 }

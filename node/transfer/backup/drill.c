@@ -117,11 +117,12 @@ static int record(struct services *s, const struct drill_order *o, const json_t 
 {
     static const char *const copied[] = {"point", "messages", "lost", "restore_ms"};
     const int64_t now_ms = replication_trusted_ms(s->replication);
-    json_t *before = backup_record_get(s, BACKUP_DRILL);
+    json_auto_t *before = backup_record_get(s, BACKUP_DRILL);
     json_t *text = error ? json_string(error) : NULL;
-    json_t *drill = json_pack("{s:I, s:s, s:s?, s:o?, s:I}", "time_ms", (json_int_t)now_ms, "node", o->destination.node,
-                              "folder", o->destination.folder, "error", text || !error ? text : json_string("failed"),
-                              "passed_ms", (json_int_t)(error ? json_get_int(before, "passed_ms") : now_ms));
+    json_auto_t *drill =
+        json_pack("{s:I, s:s, s:s?, s:o?, s:I}", "time_ms", (json_int_t)now_ms, "node", o->destination.node, "folder",
+                  o->destination.folder, "error", text || !error ? text : json_string("failed"), "passed_ms",
+                  (json_int_t)(error ? json_get_int(before, "passed_ms") : now_ms));
     for (size_t i = 0; result && i < sizeof copied / sizeof *copied; i++)
         json_object_set(drill, copied[i], json_object_get(result, copied[i]));
     if (error)
@@ -129,10 +130,7 @@ static int record(struct services *s, const struct drill_order *o, const json_t 
     else
         log_event(LOG_INFO, "backup drill passed", LOG_S("point", json_get_string(result, "point")),
                   LOG_U("messages", json_get_u64(result, "messages")));
-    const int rc = backup_record_set(s, BACKUP_DRILL, drill, e);
-    json_decref(drill);
-    json_decref(before);
-    return rc;
+    return backup_record_set(s, BACKUP_DRILL, drill, e);
 }
 
 void drill_failure_record(struct services *s, const struct drill_order *o, const char *error)
@@ -171,13 +169,12 @@ static json_t *conclude(const struct drill *d, struct services *s, const struct 
 /* A mistyped directory says nothing about the cluster's backups. */
 static void abort_record(struct services *s, const struct drill_order *o, int status, const struct err_detail *e)
 {
-    json_t *known = o->destination.folder ? backup_directory_get(s, &o->destination) : json_true();
+    json_auto_t *known = o->destination.folder ? backup_directory_get(s, &o->destination) : json_true();
     if (known && !o->point && s->replication && status != ERR_CANCELED) {
         if (status == ERR_CORRUPT || status == ERR_NOTFOUND)
             backup_check_record(s, &o->destination, true, false, NULL);
         drill_failure_record(s, o, e->text);
     }
-    json_decref(known);
 }
 
 int drill_run(struct services *s, const struct drill_order *o, struct node_place *place, struct job *job,

@@ -47,7 +47,7 @@ int backup_encryption_choose(struct services *s, const struct backup_directory *
 /* The records outlast the directories, so only a look at the disk shows that one has been deleted. */
 int plain_backups_run(struct background_job *job)
 {
-    json_t *all = backup_record_get(job->services, BACKUP_DIRECTORIES);
+    json_auto_t *all = backup_record_get(job->services, BACKUP_DIRECTORIES);
     const json_t *entry;
     for (size_t i = 0; (entry = json_array_get(all, i)); i++) {
         const struct backup_destination d = {json_get_text(entry, "node"), json_get_text(entry, "folder")};
@@ -63,17 +63,15 @@ int plain_backups_run(struct background_job *job)
             condition_add(&job->conditions, CONDITION_BACKUP_NOT_ENCRYPTED, "the backup in %.200s is not encrypted",
                           d.folder);
     }
-    json_decref(all);
     return 0;
 }
 
 void plain_backups_conditions(const struct services *s, struct conditions *out)
 {
-    json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
+    json_auto_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
     const json_t *entry;
     for (size_t i = 0; (entry = json_array_get(all, i)); i++)
         if (json_get_bool(entry, "plain_left") && backup_node_is_member(s, entry))
             condition_add_for(out, CONDITION_BACKUP_PLAIN_POINTS, json_get_text(entry, "node"), BACKUP_PLAIN_LEFT,
                               json_get_text(entry, "folder"));
-    json_decref(all);
 }

@@ -67,8 +67,7 @@ struct jobs *jobs_new(struct loop *loop)
 {
     struct jobs *jobs = mem_zalloc(sizeof *jobs);
     jobs->loop = loop;
-    uv_timer_init(&loop->uv, &jobs->timer);
-    jobs->timer.data = jobs;
+    loop_timer_init(&loop->uv, &jobs->timer, jobs);
     return jobs;
 }
 
@@ -87,8 +86,7 @@ void jobs_stop(struct jobs *jobs)
 
 void jobs_free(struct jobs **jobs)
 {
-    mem_free(*jobs);
-    *jobs = NULL;
+    mem_free(PTR_TAKE(*jobs));
 }
 
 bool jobs_busy(const struct jobs *jobs)

@@ -1,10 +1,10 @@
 #include "node/transfer/backup/out.h"
 
 #include "base/clock.h"
+#include "node/core/runtime/body_source.h"
 #include "node/transfer/backup/place.h"
 #include "node/transfer/backup/records.h"
 #include "node/core/cluster/sealed.h"
-#include "node/core/runtime/body_source.h"
 #include "node/core/runtime/waiter.h"
 #include "node/core/settings/settings.h"
 #include "protocol/admin/result.h"
@@ -149,7 +149,7 @@ json_t *backup_result_json(const struct backup_result *r)
 void backup_result_notes(const struct backup_result *r, json_t *result)
 {
     struct err_detail damage;
-    json_t *notes = json_array();
+    json_auto_t *notes = json_array();
     if (backup_damage_text(r, &damage))
         json_array_append_new(notes,
                               json_sprintf("WARNING: %s. The new restore point does not depend on them. Find out "
@@ -165,5 +165,4 @@ void backup_result_notes(const struct backup_result *r, json_t *result)
                                           "point that is wholly in compliance mode: mailctl backup run --full"));
     if (json_array_size(notes))
         json_object_set(result, "notes", notes);
-    json_decref(notes);
 }

@@ -5,7 +5,6 @@
 #include "node/core/backup/bucket_state.h"
 #include "node/transfer/backup/encryption.h"
 #include "node/transfer/backup/records.h"
-#include "node/mailbox/objectstore/storage.h"
 
 enum { ANNOUNCE_AFTER_MS = 10 * 1000, ANNOUNCE_EVERY_MS = 5 * 60 * 1000, ANNOUNCED_MS = 3 * ANNOUNCE_EVERY_MS };
 
@@ -24,9 +23,8 @@ static bool reading_step(void *arg, const struct backup_progress *progress)
 
 bool node_place_is_read(const struct services *s)
 {
-    json_t *record = s->replication ? backup_record_get(s, BACKUP_READING) : NULL;
+    json_auto_t *record = s->replication ? backup_record_get(s, BACKUP_READING) : NULL;
     const int64_t left_ms = record ? json_get_int(record, "until_ms") - replication_trusted_ms(s->replication) : 0;
-    json_decref(record);
     return left_ms > 0 && left_ms <= ANNOUNCED_MS;
 }
 

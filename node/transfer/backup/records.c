@@ -19,12 +19,10 @@ enum { GAP_MAX_MS = 36 * 3600 * 1000, SERIES_MIN_MS = 40 * 3600 * 1000 };
 
 json_t *backup_record_get(const struct services *s, const char *name)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v) != 0)
         return NULL;
-    json_t *record = setting_record(v, name, NULL, NULL);
-    store_view_close(&v);
-    return record;
+    return setting_record(v, name, NULL, NULL);
 }
 
 int backup_record_set(struct services *s, const char *name, const json_t *record, struct err_detail *e)
@@ -56,10 +54,8 @@ static size_t directory_index(const json_t *all, const struct backup_destination
 
 json_t *backup_directory_get(const struct services *s, const struct backup_destination *d)
 {
-    json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
-    json_t *entry = json_incref(json_array_get(all, directory_index(all, d)));
-    json_decref(all);
-    return entry;
+    json_auto_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
+    return json_incref(json_array_get(all, directory_index(all, d)));
 }
 
 static int64_t series_start_ms(const json_t *previous, const char *key, int64_t now_ms)
@@ -77,11 +73,10 @@ static bool series_has_stopped(const json_t *newest, int64_t now_ms)
 
 int64_t backup_directory_overdue_hours(const struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v) != 0)
         return 0;
     const int64_t hours = (int64_t)setting_number(v, SETTING_BACKUP_EVERY_HOURS, UINT16_MAX);
-    store_view_close(&v);
     return hours > 24 ? hours * 3 / 2 : 0;
 }
 
@@ -121,7 +116,7 @@ json_t *backup_directory_unpaired(const struct services *s, uint64_t member)
 static int directory_record(struct services *s, const struct backup_destination *d, const char *point, json_t *details,
                             struct err_detail *e)
 {
-    json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
+    json_auto_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
     struct replication_now now;
     replication_now(s->replication, &now);
     if (!all)
@@ -136,9 +131,7 @@ static int directory_record(struct services *s, const struct backup_destination 
     json_array_remove(all, directory_index(all, d));
     json_array_insert_new(all, 0, entry);
     json_array_remove(all, DIRECTORIES_MAX);
-    const int rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
-    json_decref(all);
-    return rc;
+    return backup_record_set(s, BACKUP_DIRECTORIES, all, e);
 }
 
 /* ---- damage ---- */
@@ -163,19 +156,16 @@ static const char *damage_name(const struct backup_destination *d)
 
 static int damage_clear(struct services *s, const struct backup_destination *d, struct err_detail *e)
 {
-    json_t *record = backup_record_get(s, damage_name(d));
-    const int rc = record && (!d->folder || is_about(record, d)) ? backup_record_set(s, damage_name(d), NULL, e) : 0;
-    json_decref(record);
-    return rc;
+    json_auto_t *record = backup_record_get(s, damage_name(d));
+    return record && (!d->folder || is_about(record, d)) ? backup_record_set(s, damage_name(d), NULL, e) : 0;
 }
 
 static int damage_record(struct services *s, const struct backup_destination *d, const char *text, struct err_detail *e)
 {
-    json_t *record = json_pack("{s:I, s:s, s:s?, s:s}", "time_ms", (json_int_t)replication_trusted_ms(s->replication),
-                               "node", d->node, "folder", d->folder, "text", text);
-    const int rc = backup_record_set(s, damage_name(d), record, e);
-    json_decref(record);
-    return rc;
+    json_auto_t *record =
+        json_pack("{s:I, s:s, s:s?, s:s}", "time_ms", (json_int_t)replication_trusted_ms(s->replication), "node",
+                  d->node, "folder", d->folder, "text", text);
+    return backup_record_set(s, damage_name(d), record, e);
 }
 
 void backup_run_record(struct services *s, const struct backup_destination *d, const struct backup_result *r, bool full,
@@ -199,14 +189,13 @@ void backup_run_record(struct services *s, const struct backup_destination *d, c
 int backup_directory_flag_set(struct services *s, const struct backup_destination *d, const char *flag, bool value,
                               struct err_detail *e)
 {
-    json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
+    json_auto_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
     json_t *entry = json_array_get(all, directory_index(all, d));
     int rc = entry ? 0 : ERR_NOTFOUND;
     if (entry && json_get_bool(entry, flag) != value) {
         json_object_set_new(entry, flag, json_boolean(value));
         rc = backup_record_set(s, BACKUP_DIRECTORIES, all, e);
     }
-    json_decref(all);
     return rc;
 }
 
@@ -269,20 +258,19 @@ static bool member_match(void *arg, const struct store_member *m)
 
 bool backup_node_is_member(const struct services *s, const json_t *record)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct member_search search = {.record = record};
     if (store_view_open(s->store, &v) != 0)
         return true;
     store_member_each(v, member_match, &search);
-    store_view_close(&v);
     return search.found;
 }
 
 void backup_records_problems(const struct services *s, bool has_bucket, struct conditions *out)
 {
-    json_t *drill = backup_record_get(s, BACKUP_DRILL);
-    json_t *damage = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
-    json_t *directories = backup_record_get(s, BACKUP_DIRECTORIES);
+    json_auto_t *drill = backup_record_get(s, BACKUP_DRILL);
+    json_auto_t *damage = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
+    json_auto_t *directories = backup_record_get(s, BACKUP_DIRECTORIES);
     const json_t *last = json_array_get(directories, 0), *newest = has_bucket ? NULL : last;
     const char *folder = json_get_string(drill, "folder");
     const int64_t overdue_ms = backup_directory_overdue_hours(s) * 3600 * 1000;
@@ -304,9 +292,6 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct c
                                    : series_has_stopped(newest, replication_trusted_ms(s->replication))))
         condition_add(out, CONDITION_BACKUP_STALE, "the %s backups on %s have stopped",
                       overdue_ms ? "regular" : "daily", json_get_string(newest, "node"));
-    json_decref(directories);
-    json_decref(damage);
-    json_decref(drill);
 }
 
 /* ---- the summary ---- */
@@ -314,29 +299,26 @@ void backup_records_problems(const struct services *s, bool has_bucket, struct c
 /* A new reference to a text, or NULL. */
 static json_t *damage_of(const struct services *s)
 {
-    json_t *bucket = backup_damage_get(s, BACKUP_BUCKET_DAMAGE);
-    json_t *directory = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
+    json_auto_t *bucket = backup_damage_get(s, BACKUP_BUCKET_DAMAGE);
+    json_auto_t *directory = backup_damage_get(s, BACKUP_DIRECTORY_DAMAGE);
     json_t *text = NULL;
     if (bucket)
         text = json_sprintf("in the bucket, %s", json_get_string(bucket, "text"));
     else if (directory)
         text = json_sprintf("in %s on %s, %s", json_get_string(directory, "folder"), json_get_string(directory, "node"),
                             json_get_string(directory, "text"));
-    json_decref(bucket);
-    json_decref(directory);
     return text;
 }
 
 void backup_summary_add(const struct services *s, json_t *result)
 {
-    json_t *drill = backup_record_get(s, BACKUP_DRILL);
+    json_auto_t *drill = backup_record_get(s, BACKUP_DRILL);
     const int64_t passed_ms = json_get_int(drill, "passed_ms");
     const int64_t age_ms = backup_age_ms(s);
     json_object_update_new(result, json_pack("{s:o?, s:o?, s:s?, s:o?}", "backup_age_ms",
                                              age_ms < 0 ? NULL : json_integer(age_ms), "drill_age_ms",
                                              passed_ms ? json_integer(age_of(s, passed_ms)) : NULL, "drill_error",
                                              json_get_string(drill, "error"), "backup_damage", damage_of(s)));
-    json_decref(drill);
 }
 
 static double drill_age_seconds(void *s)
@@ -349,17 +331,15 @@ static double drill_age_seconds(void *s)
 
 static double drill_failed(void *s)
 {
-    json_t *drill = backup_record_get(s, BACKUP_DRILL);
+    json_auto_t *drill = backup_record_get(s, BACKUP_DRILL);
     const bool failed = json_get_string(drill, "error") != NULL;
-    json_decref(drill);
     return failed;
 }
 
 static double damage_found(void *s)
 {
-    json_t *text = damage_of(s);
+    json_auto_t *text = damage_of(s);
     const bool found = text != NULL;
-    json_decref(text);
     return found;
 }
 

@@ -132,14 +132,13 @@ static bool damaged_body_add(void *arg, const struct store_content *c)
 /* Leaves scan->rows 0 at the end, or if no pack is damaged. */
 static int damaged_scan_next(struct repair *r, struct damaged_scan *scan)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int rc = store_view_open(r->services->store, &v);
     if (rc)
         return err_set(r->e, rc, "cannot read the metadata store: %s", err_text(rc));
     scan->rows = scan->n = 0;
     if (scan->after || storage_damaged_each(v, damaged_pack_add, &scan->packs))
         store_content_each(v, scan->after, damaged_body_add, scan);
-    store_view_close(&v);
     return 0;
 }
 

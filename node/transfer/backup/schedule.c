@@ -1,6 +1,5 @@
 #include "node/transfer/backup/schedule.h"
 
-#include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "node/core/backup/age.h"
@@ -112,7 +111,7 @@ static void drill_work(struct job *j)
     struct backup_schedule *b = container_of(j, struct backup_schedule, drill_run.job);
     struct node_place place;
     struct err_detail *e = &b->drill_run.owner->error;
-    json_t *result = NULL;
+    json_auto_t *result = NULL;
     int rc = node_place_open(b->services, b->drill.destination.folder, &j->stop, &j->watch, &place, e);
     if (rc == 0)
         rc = drill_run(b->services, &b->drill, &place, j, &result, e);
@@ -120,14 +119,12 @@ static void drill_work(struct job *j)
         drill_failure_record(b->services, &b->drill, e->text);
     b->drill_run.status = rc;
     node_place_close(&place);
-    json_decref(result);
 }
 
 static void drill_done(struct job *j)
 {
     struct backup_schedule *b = container_of(j, struct backup_schedule, drill_run.job);
-    json_decref(b->drilled);
-    b->drilled = NULL;
+    json_decref(PTR_TAKE(b->drilled));
     background_finish(b->drill_run.owner, b->drill_run.status);
 }
 
@@ -185,10 +182,8 @@ static bool has_nothing_to_drill(const struct services *s, const struct bucket_s
 {
     if (buf_len(&st->bucket))
         return !st->result && !st->next_ms && !st->paused && !st->alive;
-    json_t *directories = backup_record_get(s, BACKUP_DIRECTORIES);
-    const bool none = json_array_size(directories) == 0;
-    json_decref(directories);
-    return none;
+    json_auto_t *directories = backup_record_get(s, BACKUP_DIRECTORIES);
+    return json_array_size(directories) == 0;
 }
 
 static const char *obstacle_of(const struct services *s, const struct bucket_state *st)

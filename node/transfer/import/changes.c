@@ -63,7 +63,7 @@ int import_expunge(struct importing *i, struct uid_set *uids)
 
 static int flags_store(struct importing *i, struct uid_set *uids, uint64_t state, uint64_t unchanged_since)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     const json_t *names = flag_state_keywords(&i->map.states, state);
     Merlion__StoreFlags s = MERLION__STORE_FLAGS__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
@@ -83,7 +83,6 @@ static int flags_store(struct importing *i, struct uid_set *uids, uint64_t state
         s.n_keywords = import_keywords_known(i->services->store, i->mailbox, s.keywords, s.n_keywords);
         rc = steps_run(i, uids, &c, selection);
     }
-    arena_close(&a);
     return rc;
 }
 

@@ -47,18 +47,17 @@ static bool collection_see(void *arg, const struct dav_collection *c)
 
 static void property_add(struct arena *a, Merlion__DavChange *change, const char *name, struct slice plain)
 {
-    struct buf xml = {0};
+    AUTO_BUF xml = {};
     xml_put_text(&xml, slice_first(plain, DAV_NAME_MAX));
     const struct slice value = buf_slice(&xml);
     if (value.n)
         dav_change_property(a, change, slice_str(name), &value);
-    buf_close(&xml);
 }
 
 int import_collection_create(struct importing *i)
 {
     struct import_collection *to = &i->collection;
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     char name[IMPORT_RESOURCE_SIZE];
     Merlion__Result *result;
     Merlion__Command *c = dav_command_new(&a, 0);
@@ -73,7 +72,6 @@ int import_collection_create(struct importing *i)
         to->id = result->id;
         merlion__result__free_unpacked(result, NULL);
     }
-    arena_close(&a);
     return rc;
 }
 
@@ -146,22 +144,20 @@ int person_line(struct importing *i, json_t *line, json_t **answer_r)
 
 int zone_line(struct importing *i, json_t *line, json_t **answer_r)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     (void)i;
     zone_name_iana(json_get_slice(line, "zone"), &name);
     *answer_r = json_pack("{s:o*}", "name", json_stringn((const char *)buf_slice(&name).p, buf_len(&name)));
-    buf_close(&name);
     return 0;
 }
 
 int import_item_map_save(struct importing *i)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     Merlion__Command c = MERLION__COMMAND__INIT;
     int rc = 0;
     for (; rc == 0 && !i->dry && item_map_command(&i->collection.map, &a, &c); arena_reset(&a))
         rc = import_do(i, &c);
-    arena_close(&a);
     return rc;
 }
 

@@ -1,7 +1,7 @@
 /* Flags and keywords as one number. Pure. */
 #include "node/transfer/import/flag_state.h"
 
-#include <ctype.h>
+#include "base/json.h"
 
 enum { KEYWORD_SHIFT = 6 };
 
@@ -16,17 +16,11 @@ static uint64_t keywords_of(uint64_t state)
     return state >> KEYWORD_SHIFT << KEYWORD_SHIFT;
 }
 
-static struct slice name_at(const json_t *keywords, size_t k)
-{
-    return slice_str(json_string_value(json_array_get(keywords, k)));
-}
-
 static uint64_t name_checksum(struct slice name)
 {
     uint8_t lower[UINT8_MAX] = {0};
     name = slice_first(name, sizeof lower);
-    for (size_t k = 0; k < name.n; k++)
-        lower[k] = (uint8_t)tolower(name.p[k]);
+    slice_lower(lower, name);
     return checksum64(slice_make(lower, name.n));
 }
 
@@ -34,7 +28,7 @@ uint64_t flag_state_of(struct flag_states *s, uint32_t flags, json_t *keywords)
 {
     uint64_t sum = 0;
     for (size_t k = 0; k < json_array_size(keywords); k++)
-        sum += name_checksum(name_at(keywords, k)) << KEYWORD_SHIFT;
+        sum += name_checksum(json_slice_at(keywords, k)) << KEYWORD_SHIFT;
     if (sum && number_map_add(&s->positions, sum, json_array_size(s->keywords))) {
         s->keywords = s->keywords ? s->keywords : json_array();
         json_array_append(s->keywords, keywords);
@@ -44,15 +38,13 @@ uint64_t flag_state_of(struct flag_states *s, uint32_t flags, json_t *keywords)
 
 uint64_t flag_state_stored(struct flag_states *s, const struct store_mailbox *mailbox, const struct store_message *m)
 {
-    json_t *keywords = NULL;
+    json_auto_t *keywords = NULL;
     KEYWORD_SET_EACH(slot, &m->keywords) {
         struct slice name = keyword_table_name(&mailbox->keywords, slot);
         keywords = keywords ? keywords : json_array();
         json_array_append_new(keywords, json_stringn_nocheck((const char *)name.p, name.n));
     }
-    uint64_t state = flag_state_of(s, m->flags, keywords);
-    json_decref(keywords);
-    return state;
+    return flag_state_of(s, m->flags, keywords);
 }
 
 json_t *flag_state_keywords(const struct flag_states *s, uint64_t state)
@@ -69,7 +61,7 @@ static uint64_t keywords_unite(struct flag_states *s, uint64_t a, uint64_t b)
     json_t *all = json_array();
     for (size_t list = 0; list < 2; list++)
         for (size_t k = 0; k < json_array_size(lists[list]); k++)
-            if (number_map_add(&seen, name_checksum(name_at(lists[list], k)) | 1, 0))
+            if (number_map_add(&seen, name_checksum(json_slice_at(lists[list], k)) | 1, 0))
                 json_array_append(all, json_array_get(lists[list], k));
     uint64_t state = flag_state_of(s, 0, all);
     json_decref(all);

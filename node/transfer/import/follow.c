@@ -20,7 +20,7 @@ static struct import_listed listed_read(struct importing *i, const json_t *line,
 {
     const json_t *told = json_object_get(line, "follow"),
                  *more = json_array_get(json_object_get(line, "more"), *more_at);
-    json_t *keywords = json_array();
+    json_auto_t *keywords = json_array();
     for (uint64_t bits = number_at(told, 3 * k + 2); bits; bits &= bits - 1)
         keyword_add(keywords, line, (uint64_t)__builtin_ctzll(bits));
     if (more && number_at(more, 0) == k) {
@@ -32,7 +32,6 @@ static struct import_listed listed_read(struct importing *i, const json_t *line,
         .uid = (uint32_t)number_at(told, 3 * k),
         .flags = flag_state_of(&i->map.states, (uint32_t)number_at(told, 3 * k + 1), keywords),
         .id = number_at(json_object_get(line, "ids"), k)};
-    json_decref(keywords);
     return listed;
 }
 

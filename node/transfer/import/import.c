@@ -198,6 +198,5 @@ void imports_stop(struct imports *im)
 
 void imports_free(struct imports **im)
 {
-    mem_free(*im);
-    *im = NULL;
+    mem_free(PTR_TAKE(*im));
 }

@@ -23,10 +23,8 @@ struct incoming {
 
 uint64_t import_item_digest(struct store_view *v, const struct dav_item *item)
 {
-    struct buf text = {0};
-    const uint64_t digest = store_dav_item_read(v, item, &text) ? 0 : interchange_digest(buf_slice(&text));
-    buf_close(&text);
-    return digest;
+    AUTO_BUF text = {};
+    return store_dav_item_read(v, item, &text) ? 0 : interchange_digest(buf_slice(&text));
 }
 
 /* Of two items with one UID, the first one stays for as long as the source lists it. */
@@ -230,7 +228,7 @@ static json_t *outcome_record(struct item_map *map, struct incoming *in)
 
 int items_line(struct importing *i, json_t *line, json_t **answer_r)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct incoming *items = arena_alloc(&a, IMPORT_ITEMS_MAX * sizeof *items);
     json_t *rows = json_object_get(line, "items"), *results = json_array(), *answers = json_array();
     const size_t n = json_array_size(rows);
@@ -249,6 +247,5 @@ int items_line(struct importing *i, json_t *line, json_t **answer_r)
         *answer_r = json_pack("{s:O, s:O}", "results", results, "replaces_answers", answers);
     json_decref(answers);
     json_decref(results);
-    arena_close(&a);
     return rc;
 }

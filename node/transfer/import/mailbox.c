@@ -274,7 +274,7 @@ int import_mailbox_reopen(struct importing *i, const char *name, bool *is_unvisi
 
 int mailbox_line(struct importing *i, json_t *line, json_t **answer_r)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct slice name;
     const char *given = json_string_value(json_object_get(line, "mailbox"));
     json_int_t uidvalidity = json_integer_value(json_object_get(line, "uidvalidity"));
@@ -293,7 +293,6 @@ int mailbox_line(struct importing *i, json_t *line, json_t **answer_r)
         rc = err_set(&i->e, ERR_INVALID, "the mailbox name is not valid on this server: rename the folder");
     else
         rc = open_named(i, arena_str(&a, name), line, answer_r);
-    arena_close(&a);
     return rc;
 }
 

@@ -9,7 +9,6 @@
 #include "protocol/mime/repair.h"
 #include "store/bodies.h"
 
-#include <stdlib.h>
 #include <unistd.h>
 
 enum { MEMORY_WAIT_US = 50 * 1000, MEMORY_WAITS = 600 };
@@ -266,7 +265,7 @@ static Merlion__AppendMessage *message_pack(const struct importing *i, const str
     out->keywords = arena_alloc(a, (json_array_size(names) + 1) * sizeof(char *));
     for (size_t k = 0; keywords != KEEP_NONE && k < json_array_size(names); k++)
         if (json_is_string(json_array_get(names, k)))
-            out->keywords[out->n_keywords++] = arena_str(a, slice_str(json_string_value(json_array_get(names, k))));
+            out->keywords[out->n_keywords++] = arena_str(a, json_slice_at(names, k));
     if (keywords == KEEP_KNOWN)
         out->n_keywords = import_keywords_known(i->services->store, i->mailbox, out->keywords, out->n_keywords);
     if (i->origin && !i->late) {
@@ -307,7 +306,7 @@ static void added_count(struct batch *b, unsigned first, unsigned n)
 static int append(struct batch *b, unsigned first, unsigned n, enum keep keywords)
 {
     struct importing *i = b->i;
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     Merlion__AppendMessage *all[IMPORT_MESSAGES_MAX];
     Merlion__Append ap = MERLION__APPEND__INIT;
     Merlion__Command c = MERLION__COMMAND__INIT;
@@ -329,7 +328,6 @@ static int append(struct batch *b, unsigned first, unsigned n, enum keep keyword
         i->stored += ap.n_messages;
         rc = bodies_put(b, first, n, voters); /* a voter that has them may have been replaced meanwhile */
     }
-    arena_close(&a);
     return rc;
 }
 

@@ -67,8 +67,8 @@ int source_line(struct importing *i, json_t *line, json_t **answer_r)
 static int part_save(struct importing *i, struct map_part *part)
 {
     char name[64];
-    struct arena a = {0};
-    struct buf value = {0};
+    AUTO_ARENA a = {};
+    AUTO_BUF value = {};
     Merlion__Command c = MERLION__COMMAND__INIT;
     snprintf(name, sizeof name, MAP_ATTRIBUTE_PREFIX "%" PRIu64, part->key);
     if (!part->is_dropped)
@@ -81,8 +81,6 @@ static int part_save(struct importing *i, struct map_part *part)
         part->is_stored = true;
         part->is_dirty = false;
     }
-    buf_close(&value);
-    arena_close(&a);
     return rc;
 }
 

@@ -2,6 +2,7 @@
 #include "node/transfer/import/internal.h"
 
 #include "base/json.h"
+#include "base/order.h"
 #include "protocol/mime/summary.h"
 
 #include <stdlib.h>
@@ -70,12 +71,6 @@ static bool owned_mailbox_add(void *arg, const struct store_mailbox *m)
     return true;
 }
 
-static int by_id(const void *a, const void *b)
-{
-    const uint64_t *x = a, *y = b;
-    return *x < *y ? -1 : *x > *y;
-}
-
 static void owned_read(struct importing *i, struct store_view *v)
 {
     struct store_account a;
@@ -84,7 +79,7 @@ static void owned_read(struct importing *i, struct store_view *v)
     if (store_account_get(v, i->account, &a) == 0)
         store_kept_each(v, &a, &(struct store_kept){0}, false, owned_kept_add, i);
     if (i->owned_n)
-        qsort(i->owned, i->owned_n, sizeof *i->owned, by_id);
+        qsort(i->owned, i->owned_n, sizeof *i->owned, order_u64);
 }
 
 /* For a message that the mailbox does not have, but may have had. */
@@ -96,7 +91,7 @@ static const char *absent_verdict(struct importing *i, struct store_view *v, con
             continue;
         if (!i->has_owned)
             owned_read(i, v);
-        if (i->owned_n && bsearch(&c.email_id, i->owned, i->owned_n, sizeof *i->owned, by_id))
+        if (i->owned_n && bsearch(&c.email_id, i->owned, i->owned_n, sizeof *i->owned, order_u64))
             return "moved";
     }
     return "unknown";
@@ -106,12 +101,11 @@ static const char *absent_verdict(struct importing *i, struct store_view *v, con
 
 uint64_t import_sample_stored_size(struct importing *i, uint32_t uid)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_message m;
     if (store_view_open(i->services->store, &v) != 0)
         return 0;
     const uint64_t size = paired_get(i, v, uid, &m) ? m.size : 0;
-    store_view_close(&v);
     return size;
 }
 
@@ -169,12 +163,10 @@ static const char *verdict_of(struct importing *i, struct store_view *v, const s
 
 const char *import_sample_verdict(struct importing *i, const struct import_sample *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(i->services->store, &v) != 0)
         return "unknown";
-    const char *verdict = verdict_of(i, v, s);
-    store_view_close(&v);
-    return verdict;
+    return verdict_of(i, v, s);
 }
 
 /* ---- mailboxes that the source no longer has ---- */

@@ -84,11 +84,11 @@ static void words_build(struct words *w, const char *mailctl, const struct migra
     if (json_object_get(o->job, "uidl"))
         word_add(w, "--uidl=", json_get_slice(o->job, "uidl"));
     for (size_t i = 0; i < json_array_size(exclude); i++)
-        word_add(w, "--exclude=", slice_str(json_string_value(json_array_get(exclude, i))));
+        word_add(w, "--exclude=", json_slice_at(exclude, i));
     for (size_t i = 0; i < json_array_size(renames); i++)
-        word_add(w, "--rename=", slice_str(json_string_value(json_array_get(renames, i))));
+        word_add(w, "--rename=", json_slice_at(renames, i));
     for (size_t i = 0; i < json_array_size(groupware); i++)
-        word_add(w, "--groupware=", slice_str(json_string_value(json_array_get(groupware, i))));
+        word_add(w, "--groupware=", json_slice_at(groupware, i));
     flag_add(w, json_get_bool(o->job, "oauth") ? "--oauth=-" : "--password-stdin", true);
     flag_add(w, "--insecure", json_get_bool(o->job, "insecure"));
     flag_add(w, "--public-only", !json_get_bool(o->job, "by_administrator"));
@@ -164,7 +164,7 @@ int migration_child_start(struct migration_child *c, struct replication *r, cons
 
 static void line_take(struct migration_child *c, struct slice text)
 {
-    json_t *line = json_loadb((const char *)text.p, text.n, 0, NULL);
+    json_auto_t *line = json_parse(text, 0);
     if (json_object_get(line, "error"))
         err_set(&c->why, ERR_IO, "%s", json_get_text(line, "error"));
     if (json_object_get(line, "done") && !json_equal(line, c->progress)) {
@@ -172,7 +172,6 @@ static void line_take(struct migration_child *c, struct slice text)
         c->progress = json_incref(line);
         c->advanced_ms = clock_steady_ms();
     }
-    json_decref(line);
 }
 
 static void errors_read(struct migration_child *c)
@@ -193,7 +192,7 @@ static void output_take(struct migration_child *c, struct slice text)
     while (text.n && text.p[0] != '{')
         (void)split_next(&text, '\n');
     buf_append(&c->log, start, size - text.n);
-    c->result = json_loadb((const char *)text.p, text.n, 0, NULL);
+    c->result = json_parse(text, 0);
 }
 
 static void result_read(struct migration_child *c, int status)

@@ -58,14 +58,12 @@ static void run_close(struct run *run)
 /* NULL: the user has left the migration, another pass was requested, or the source was replaced. */
 static json_t *run_user_read(const struct run *run, struct store_view *v, struct migration_entry *entry_r)
 {
-    json_t *job = migration_job_read(v, slice_str(run->domain));
+    json_auto_t *job = migration_job_read(v, slice_str(run->domain));
     json_t *user = migration_user_read(v, slice_str(run->domain), run->due.account, entry_r);
     if (json_get_int(user, "serial") != run->serial ||
         strcmp(json_get_text(job, "secret"), json_get_text(run->job, "secret")) != 0) {
-        json_decref(user);
-        user = NULL;
+        json_decref(PTR_TAKE(user));
     }
-    json_decref(job);
     return user;
 }
 
@@ -81,13 +79,13 @@ static void progress_record(const struct run *run, json_t *user, int64_t now_ms)
     if (run->pass != PASS_COPY && run->pass != PASS_LAST)
         return;
     if (json_get_int(line, "total") > json_get_int(user, "found"))
-        migration_number_set(user, "found", json_get_int(line, "total"));
+        json_set_int(user, "found", json_get_int(line, "total"));
     if (json_get_int(line, "done") > json_get_int(user, "done"))
-        migration_number_set(user, "done", json_get_int(line, "done"));
+        json_set_int(user, "done", json_get_int(line, "done"));
     int64_t left = json_get_int(user, "found") - json_get_int(user, "done");
     int64_t copied = json_get_int(line, "messages");
     if (copied > 0 && left > 0 && left < INT32_MAX && now_ms > run->begun_ms)
-        migration_number_set(progress, "left_ms", left * (now_ms - run->begun_ms) / copied);
+        json_set_int(progress, "left_ms", left * (now_ms - run->begun_ms) / copied);
 }
 
 /* A domain that has no room for more attributes gets no reports, but goes on migrating. */
@@ -137,7 +135,7 @@ static int record_decide(struct attribute_update *u, struct store_view *v, struc
     struct run *run = container_of(u, struct run, update);
     const int64_t now_ms = replication_trusted_ms(u->services->replication);
     struct migration_entry entry;
-    json_t *user = run_user_read(run, v, &entry);
+    json_auto_t *user = run_user_read(run, v, &entry);
     (void)before;
     if (!user)
         return 0;
@@ -147,7 +145,6 @@ static int record_decide(struct attribute_update *u, struct store_view *v, struc
         progress_record(run, user, now_ms);
         attribute_update_write(u, migration_user_value(&u->arena, entry, user));
     }
-    json_decref(user);
     return 0;
 }
 
@@ -292,7 +289,7 @@ static bool has_runs(const struct migration_runner *r)
 
 static void runner_tick(struct migration_runner *r, const struct replication_now *now)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     r->term = now->is_leader && now->clock_known ? now->term : 0;
     if (!r->term && !has_runs(r)) {
         migration_schedule_close(&r->schedule);
@@ -309,7 +306,6 @@ static void runner_tick(struct migration_runner *r, const struct replication_now
     } else {
         migration_schedule_close(&r->schedule);
     }
-    store_view_close(&v);
 }
 
 static int runner_run(struct background_job *job)

@@ -35,14 +35,13 @@ static bool user_see(void *arg, struct slice name, struct slice value)
     struct migration_entry entry;
     (void)value;
     s->account = migration_entry_account(name);
-    json_t *user = migration_user_read(step->view, slice_str(s->domain), s->account, &entry);
+    json_auto_t *user = migration_user_read(step->view, slice_str(s->domain), s->account, &entry);
     int64_t since_ms = json_get_int(user, "request") ? -1 : json_get_int(user, "next_ms");
     if (user && since_ms <= step->now_ms && migration_pass_next(step->job, user) != PASS_NONE)
         due_add(&s->partial, (struct migration_due){s->account, checksum64(slice_str(s->domain)), since_ms});
     s->partial.failed += json_get_int(user, "failures") > 0;
     if (json_get_int(user, "failures") > 1 && s->partial.failing++ == 0)
         memcpy(s->partial.failing_domain, s->domain, sizeof s->domain);
-    json_decref(user);
     return ++step->rows < STEP_ROWS;
 }
 

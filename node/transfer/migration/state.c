@@ -5,7 +5,9 @@
 #include "base/domain_part.h"
 #include "base/hash.h"
 #include "base/json.h"
+#include "base/json_string.h"
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "protocol/admin/import.h"
 
 #include <stdio.h>
@@ -20,11 +22,6 @@ enum {
     NON_MAIL_MAX = 4096,
 };
 
-void migration_number_set(json_t *object, const char *key, int64_t value)
-{
-    json_object_set_new(object, key, json_integer(value));
-}
-
 /* ---- attributes ---- */
 
 json_t *migration_job_read(struct store_view *v, struct slice domain)
@@ -32,7 +29,7 @@ json_t *migration_job_read(struct store_view *v, struct slice domain)
     struct slice value;
     if (store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(MIGRATION_JOB), &value))
         return NULL;
-    return json_loadb((const char *)value.p, value.n, 0, NULL);
+    return json_parse(value, 0);
 }
 
 json_t *migration_user_read(struct store_view *v, struct slice domain, uint64_t account,
@@ -45,7 +42,7 @@ json_t *migration_user_read(struct store_view *v, struct slice domain, uint64_t 
         store_attribute_get(v, owner_domain(domain), migration_entry_name(account, name), &value))
         return NULL;
     *entry_r = migration_entry_read(value);
-    json_t *user = json_loadb((const char *)entry_r->state.p, entry_r->state.n, 0, NULL);
+    json_t *user = json_parse(entry_r->state, 0);
     return user ? user : json_object(); /* UserAdd writes no state */
 }
 
@@ -65,9 +62,8 @@ json_t *migration_behind_read(struct store_view *v, struct slice domain, uint64_
     char name[MIGRATION_NAME_SIZE];
     struct slice value;
     (void)store_attribute_get(v, owner_domain(domain), migration_report_name(account, 0, name), &value);
-    json_t *list = value.n ? json_loadb((const char *)value.p, value.n, 0, NULL) : json_array();
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        json_t *entry = json_array_get(list, i);
+    json_t *list = value.n ? json_parse(value, 0) : json_array();
+    JSON_EACH(entry, list) {
         const bool is_accepted = strstr(json_get_text(user, "accepted"), json_get_text(entry, "id"));
         json_object_set_new(entry, "accepted", json_boolean(is_accepted));
     }
@@ -116,8 +112,8 @@ void migration_pass_request(json_t *user, enum migration_pass pass)
     random_bytes(&serial, sizeof serial);
     for (size_t i = 0; i < sizeof outdated / sizeof outdated[0]; i++)
         json_object_del(user, outdated[i]);
-    migration_number_set(user, "serial", (int64_t)serial + 1);
-    migration_number_set(user, "request", pass);
+    json_set_int(user, "serial", (int64_t)serial + 1);
+    json_set_int(user, "request", pass);
 }
 
 bool migration_user_has_failed(const json_t *user)
@@ -128,10 +124,7 @@ bool migration_user_has_failed(const json_t *user)
 /* text: UTF-8. */
 static json_t *shortened(const char *text, size_t max)
 {
-    size_t n = strnlen(text, max);
-    while ((text[n] & 0xc0) == 0x80)
-        n--;
-    return json_stringn(text, n);
+    return json_of_slice(utf8_cut(slice_str(text), max));
 }
 
 static json_t *details_of(const json_t *skipped)
@@ -146,8 +139,7 @@ static json_t *details_of(const json_t *skipped)
         if (json_get_int(entry, "uid"))
             buf_printf(&line, ", UID %lld", (long long)json_get_int(entry, "uid"));
         buf_printf(&line, "%s%s", mailbox[0] ? ": " : "", json_get_text(entry, "reason"));
-        buf_append_byte(&line, 0);
-        json_array_append_new(details, shortened((const char *)buf_slice(&line).p, TEXT_MAX));
+        json_array_append_new(details, shortened(buf_terminate(&line), TEXT_MAX));
         buf_close(&line);
     }
     return details;
@@ -190,7 +182,7 @@ static void discarded_record(json_t *user, const json_t *row, const struct migra
             json_array_append(entries, entry);
             n += json_get_int(entry, "items");
         }
-    migration_number_set(user, "discarded", n);
+    json_set_int(user, "discarded", n);
 }
 
 bool migration_behind_record(json_t *user, const struct migration_outcome *o, struct arena *a, struct slice *list_r)
@@ -204,7 +196,7 @@ bool migration_behind_record(json_t *user, const struct migration_outcome *o, st
     json_object_set_new(user, "last_left", shortened(json_get_text(left, "id"), WORD_MAX));
     if (json_get_bool(left, "doubtful") && !has_recurred && !is_accepted)
         return false;
-    json_t *entries = json_array();
+    json_auto_t *entries = json_array();
     json_int_t items = json_get_int(left, "items");
     json_array_extend(entries, json_object_get(left, "entries"));
     for (size_t i = 0; o->pass == PASS_LATE && i < json_array_size(o->behind); i++) {
@@ -216,10 +208,9 @@ bool migration_behind_record(json_t *user, const struct migration_outcome *o, st
     }
     if (o->pass != PASS_COPY)
         discarded_record(user, row, o, entries);
-    migration_number_set(user, "left_behind", items);
+    json_set_int(user, "left_behind", items);
     json_object_set_new(user, "is_accepted", json_boolean(is_accepted));
     *list_r = behind_value(a, entries, 2 * (size_t)TEXT_MAX);
-    json_decref(entries);
     return true;
 }
 
@@ -232,13 +223,13 @@ static void error_set(json_t *user, const char *code, const char *text)
 static void phase_reach(json_t *user, enum migration_phase phase)
 {
     if (json_get_int(user, "phase") < phase)
-        migration_number_set(user, "phase", phase);
+        json_set_int(user, "phase", phase);
 }
 
 static void check_record(json_t *user, const json_t *row)
 {
-    migration_number_set(user, "source_bytes", json_get_int(row, "source_bytes"));
-    migration_number_set(user, "quota_bytes", json_get_int(row, "quota_bytes"));
+    json_set_int(user, "source_bytes", json_get_int(row, "source_bytes"));
+    json_set_int(user, "quota_bytes", json_get_int(row, "quota_bytes"));
     json_object_set_new(user, "fits", json_boolean(json_get_bool(row, "fits")));
     if (json_get_bool(row, "fits"))
         phase_reach(user, PHASE_CHECKED);
@@ -250,11 +241,11 @@ static void check_record(json_t *user, const json_t *row)
 static void comparison_record(json_t *user, const json_t *row, const struct migration_outcome *o)
 {
     const json_t *undone = o->pass == PASS_COMPARE ? row : NULL;
-    migration_number_set(user, "compared_ms", o->now_ms);
-    migration_number_set(user, "missing", json_get_int(undone, "messages") + json_get_int(row, "skipped"));
-    migration_number_set(user, "changed", json_get_int(undone, "changed"));
-    migration_number_set(user, "extra", json_get_int(undone, "removed") + json_get_int(row, "not_removed"));
-    migration_number_set(user, "changed_here", json_get_int(row, "changed_here"));
+    json_set_int(user, "compared_ms", o->now_ms);
+    json_set_int(user, "missing", json_get_int(undone, "messages") + json_get_int(row, "skipped"));
+    json_set_int(user, "changed", json_get_int(undone, "changed"));
+    json_set_int(user, "extra", json_get_int(undone, "removed") + json_get_int(row, "not_removed"));
+    json_set_int(user, "changed_here", json_get_int(row, "changed_here"));
     json_object_set_new(user, "equal", json_boolean(json_get_bool(row, "equal")));
 }
 
@@ -262,9 +253,9 @@ static void comparison_record(json_t *user, const json_t *row, const struct migr
 static void late_record(json_t *user, const json_t *row)
 {
     const int64_t done = json_get_int(user, "done") + json_get_int(row, "messages");
-    migration_number_set(user, "done", done);
+    json_set_int(user, "done", done);
     if (done > json_get_int(user, "found"))
-        migration_number_set(user, "found", done);
+        json_set_int(user, "found", done);
     if (json_get_int(row, "skipped") && json_get_bool(user, "equal")) { /* the last comparison is outdated */
         json_object_del(user, "equal");
         json_object_del(user, "missing");
@@ -276,11 +267,11 @@ static void completion_record(json_t *user, const json_t *row, const struct migr
 {
     const bool is_whole = json_get_bool(o->result, "whole");
     if (o->pass != PASS_LATE)
-        migration_number_set(user, "found", json_get_int(row, "found"));
+        json_set_int(user, "found", json_get_int(row, "found"));
     if (o->pass == PASS_CHECK)
         check_record(user, row);
     else if (o->pass != PASS_COMPARE)
-        migration_number_set(user, "synced_ms", o->now_ms);
+        json_set_int(user, "synced_ms", o->now_ms);
     if (o->pass == PASS_COMPARE || o->pass == PASS_LAST)
         comparison_record(user, row, o);
     if (json_dumpb(json_object_get(row, "non_mail"), NULL, 0, JSON_COMPACT) <= NON_MAIL_MAX)
@@ -291,7 +282,7 @@ static void completion_record(json_t *user, const json_t *row, const struct migr
         json_object_del(user, "allow_deletions"); /* it does not cover what the source loses later */
     if (o->pass == PASS_LAST && is_whole) {
         phase_reach(user, PHASE_CUT_OVER);
-        migration_number_set(user, "cutover_ms", o->begun_ms);
+        json_set_int(user, "cutover_ms", o->begun_ms);
     }
     if ((o->pass == PASS_LAST || o->pass == PASS_LATE) && !is_whole)
         error_set(user, MIGRATION_DIFFERENCES_ERROR, "the two sides differ");
@@ -304,7 +295,7 @@ static void groupware_record(json_t *user, const json_t *result, enum migration_
     const char *const counts[] = {"calendar_items", "contacts"};
     for (size_t i = 0; i < 2 && pass != PASS_CHECK && pass != PASS_COMPARE; i++)
         if (!error[0] || json_get_int(result, counts[i]) > json_get_int(user, counts[i]))
-            migration_number_set(user, counts[i], json_get_int(result, counts[i]));
+            json_set_int(user, counts[i], json_get_int(result, counts[i]));
     if (json_get_int(result, "differences"))
         json_array_append_new(json_object_get(user, "details"),
                               json_sprintf("calendar items and contacts that differ: %lld",
@@ -335,7 +326,7 @@ void migration_pass_record(const json_t *job, json_t *user, const struct migrati
     error_set(user, json_get_text(row, "error_code"), json_get_text(row, "error"));
     json_object_set_new(user, "details", details_of(json_object_get(o->result, "skipped")));
     if ((o->pass == PASS_COPY || o->pass == PASS_LAST) && (is_complete || done > json_get_int(user, "done")))
-        migration_number_set(user, "done", done);
+        json_set_int(user, "done", done);
     if (o->pass == PASS_LATE)
         late_record(user, row);
     if (is_complete)
@@ -348,10 +339,10 @@ void migration_pass_record(const json_t *job, json_t *user, const struct migrati
     const bool has_failed = code[0] && strcmp(code, "paused") != 0;
     if (json_get_int(user, "request") && !code[0] && json_get_bool(o->result, "whole") &&
         (!groupware || json_get_bool(groupware, "whole")))
-        migration_number_set(user, "passed", o->pass);
+        json_set_int(user, "passed", o->pass);
     json_object_del(user, "request");
     json_object_del(user, "logs");
     json_object_del(user, "progress");
-    migration_number_set(user, "failures", has_failed ? json_get_int(user, "failures") + 1 : 0);
-    migration_number_set(user, "next_ms", o->now_ms + delay_ms(job, user, row, o->pass));
+    json_set_int(user, "failures", has_failed ? json_get_int(user, "failures") + 1 : 0);
+    json_set_int(user, "next_ms", o->now_ms + delay_ms(job, user, row, o->pass));
 }

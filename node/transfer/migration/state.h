@@ -29,8 +29,6 @@ enum migration_pass { PASS_NONE, PASS_CHECK, PASS_COPY, PASS_COMPARE, PASS_LAST,
 /* It only advances. The numbers are stored. */
 enum migration_phase { PHASE_NEW, PHASE_CHECKED, PHASE_COPIED, PHASE_CUTTING_OVER, PHASE_CUT_OVER };
 
-void migration_number_set(json_t *object, const char *key, int64_t value);
-
 /* A new reference, or NULL if the domain has no migration. */
 json_t *migration_job_read(struct store_view *v, struct slice domain);
 /* A new reference, or NULL if the account is not in that domain and its migration. */

@@ -48,7 +48,6 @@ int appender_finish(struct appender **a, struct err_detail *e)
 {
     int rc = batch_wait(*a, e);
     waiter_close(&(*a)->waiter);
-    mem_free(*a);
-    *a = NULL;
+    mem_free(PTR_TAKE(*a));
     return rc;
 }

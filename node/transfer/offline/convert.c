@@ -193,14 +193,13 @@ static int member_pin(void *arg, uint64_t member, uint8_t pin_r[STORE_PIN_N])
 /* Adds what THREAD needs. Envelope and structure stay as they are, because clients have cached them. */
 static void summary_upgrade(struct slice old, struct slice body, struct buf *out)
 {
-    struct buf fresh = {0};
+    AUTO_BUF fresh = {};
     struct reader root;
     mime_summary_build(body, &fresh);
     buf_append_byte(out, MIME_VERSION);
     mime_put_string(out, mime_summary_open(old, &root));
     mime_put_string(out, mime_summary_threads(buf_slice(&fresh)));
     buf_append_slice(out, root.in);
-    buf_close(&fresh);
 }
 
 static int body_take(void *arg, const struct body_hash *hash, struct slice body, struct slice old_summary,

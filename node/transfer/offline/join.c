@@ -1,6 +1,7 @@
 #include "node/transfer/offline/join.h"
 
 #include "base/inside.h"
+#include "base/split.h"
 #include "io/resolver.h"
 #include "node/core/cluster/zones.h"
 #include "node/transfer/offline/folder.h"
@@ -134,11 +135,9 @@ int join_config_command(void)
     int rc = replication_config_fetch(token, &shared, &e);
     mem_wipe(token, sizeof token);
     for (struct slice rest = buf_slice(&shared); rc == 0 && rest.n;) {
-        size_t n = slice_find(rest, '\n');
-        char *line = mem_strndup(slice_first(rest, n));
+        char *line = mem_strndup(split_next(&rest, '\n'));
         rc = line_write(line, &own, &e);
         mem_free(line);
-        rest = slice_from(rest, n + 1);
     }
     if (rc == 0 && (fwrite(buf_slice(&own).p, buf_len(&own), 1, stdout) != 1 || fflush(stdout) != 0))
         rc = err_set(&e, ERR_IO, "cannot write to standard output");

@@ -149,7 +149,7 @@ static bool delayed_count(void *n, const struct store_queue_destination *d)
 
 void recover_notes_make(struct store *s, struct buf *out)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice zones;
     uint64_t delayed = 0;
     if (store_view_open(s, &v) != 0)
@@ -170,13 +170,12 @@ void recover_notes_make(struct store *s, struct buf *out)
         buf_append_str(
             out, "\nNo domain accepts writes until the paired clusters have confirmed that it has not moved. If one "
                  "of them\nis permanently gone, run: mailctl pair confirm\n");
-    store_view_close(&v);
 }
 
 /* With the whole log applied, this count is final. Returns whether the node has all bodies. */
 static bool outcome_tell(const struct config *c, struct store *s)
 {
-    struct buf notes = {0};
+    AUTO_BUF notes = {};
     struct count n = {0};
     struct err_detail e = {""};
     const bool is_counted = bodies_count(c, s, &n, &e) == 0;
@@ -191,7 +190,6 @@ static bool outcome_tell(const struct config *c, struct store *s)
         printf("\nWARNING: this node is the only one now. Remove clients = no and deliveries = 0 from %s.\n", c->path);
     recover_notes_make(s, &notes);
     printf("%.*s", (int)buf_len(&notes), (const char *)buf_slice(&notes).p);
-    buf_close(&notes);
     return is_counted && n.lacking == 0;
 }
 

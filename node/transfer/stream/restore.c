@@ -11,7 +11,6 @@
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
 #include "protocol/mime/opaque.h"
-#include "protocol/mime/summary.h"
 #include "store/address.h"
 #include "store/deleted_folders.h"
 #include "store/domains.h"
@@ -95,8 +94,8 @@ static void mailbox_name(const struct restore_order *o, struct slice from, struc
 
 static int mailbox_pass(struct restoring *r, struct stream_mailbox m)
 {
-    struct arena a = {0};
-    struct buf name = {0};
+    AUTO_ARENA a = {};
+    AUTO_BUF name = {};
     r->mailbox = m.id;
     mailbox_name(r->o, m.name, &name);
     int rc = imap_name_read(&a, true, buf_slice(&name), &m.name);
@@ -105,8 +104,6 @@ static int mailbox_pass(struct restoring *r, struct stream_mailbox m)
                      (const char *)buf_slice(&name).p);
     else
         rc = account_transfer_record(&r->transfer, stream_record_write(&r->record, &stream_type_open, &m));
-    buf_close(&name);
-    arena_close(&a);
     return rc;
 }
 
@@ -255,7 +252,7 @@ static int spelling_find(struct restoring *r, struct store_view *live, struct st
 {
     const char *address = r->o->account;
     const char *at = strrchr(address, '@');
-    struct buf spelling = {0};
+    AUTO_BUF spelling = {};
     struct slice aliases = at ? store_domain_aliases(live, slice_str(at + 1)) : (struct slice){0};
     int rc = store_account_find(r->scratch.view, slice_str(address), was_r);
     while (rc && aliases.n) {
@@ -266,7 +263,6 @@ static int spelling_find(struct restoring *r, struct store_view *live, struct st
         rc = store_account_find(r->scratch.view, buf_slice(&spelling), was_r);
         aliases = slice_from(aliases, domain.n + 1);
     }
-    buf_close(&spelling);
     return rc;
 }
 

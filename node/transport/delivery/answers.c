@@ -30,8 +30,7 @@ void answers_free(struct answers **a)
 {
     if (*a)
         pthread_mutex_destroy(&(*a)->lock);
-    mem_free(*a);
-    *a = NULL;
+    mem_free(PTR_TAKE(*a));
 }
 
 static void add(struct answers *a, const uint8_t receipt[WRITE_RECEIPT], int64_t ripe_ms)

@@ -85,8 +85,7 @@ static void charge_settle(struct body_in *in)
 static void drop(struct body_in *in)
 {
     blocks_free(&in->queue);
-    mem_free(in->block);
-    in->block = NULL;
+    mem_free(PTR_TAKE(in->block));
     replication_body_drop(&in->sending);
     if (!in->writing)
         blob_draft_unref(&in->draft);
@@ -189,8 +188,7 @@ static void rewind_input(struct body_in *in)
     blocks_join(&in->queue, &in->read);
     stage_free(&in->stage);
     replication_body_drop(&in->sending);
-    in->spool = in->draft;
-    in->draft = NULL;
+    in->spool = PTR_TAKE(in->draft);
     in->has_front = true;
 }
 
@@ -405,8 +403,7 @@ static void ended(struct body_in *in)
     if (in->draft) {
         blob_draft_end(in->draft, &e->result.name);
         e->draft = in->draft;
-        e->sending = in->sending;
-        in->sending = NULL;
+        e->sending = PTR_TAKE(in->sending);
     }
     e->done(e);
 }
@@ -444,8 +441,7 @@ static void go_on(struct body_in *in)
         ended(in);
         return;
     } else if (in->reading && !in->writing) {
-        struct body_reading *r = in->reading;
-        in->reading = NULL;
+        struct body_reading *r = PTR_TAKE(in->reading);
         r->status = in->status;
         r->done(r);
         return;
@@ -481,10 +477,9 @@ static void came_home(struct task *t)
 static void signatures_begin(struct body_in *in)
 {
     struct dkim_signature s[DKIM_SIGNATURES_MAX];
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     in->signed_body = mem_zalloc(sizeof *in->signed_body);
     dkim_bodies_begin(in->signed_body, s, dkim_read(in->c.checked_header, &a, s));
-    arena_close(&a);
 }
 
 struct body_in *backend_body_begin(struct backend *b, const struct body_in_config *c)
@@ -540,8 +535,7 @@ bool backend_body_feed(struct body_in *in, struct slice octets)
 
 void backend_body_abandon(struct body_in **inp)
 {
-    struct body_in *in = *inp;
-    *inp = NULL;
+    struct body_in *in = PTR_TAKE(*inp);
     if (!in)
         return;
     drop(in);
@@ -647,13 +641,11 @@ void backend_body_convert(struct body_in *in, struct mime_binary_encoder *encode
 /* A small message, for whoever sends it on at once. */
 static struct bytes *whole_copy(const struct body_in *in)
 {
-    struct buf all = {0};
+    AUTO_BUF all = {};
     buf_append_slice(&all, buf_slice(&in->front));
     if (in->queue.first)
         buf_append_slice(&all, block_slice(in->queue.first));
-    struct bytes *copy = bytes_copy(buf_slice(&all));
-    buf_close(&all);
-    return copy;
+    return bytes_copy(buf_slice(&all));
 }
 
 void body_in_end(struct body_in *in, struct body_ending *e, bool here, bool whole)
@@ -692,8 +684,7 @@ void body_in_end(struct body_in *in, struct body_ending *e, bool here, bool whol
 
 void body_in_free(struct body_in **inp)
 {
-    struct body_in *in = *inp;
-    *inp = NULL;
+    struct body_in *in = PTR_TAKE(*inp);
     if (!in)
         return;
     stage_result_close(&in->ending->result);

@@ -4,6 +4,7 @@
 #include "node/core/command/command_queue.h"
 #include "node/core/settings/journal.h"
 #include "node/core/settings/settings.h"
+#include "store/binary.h"
 #include "store/safe_defaults.h"
 #include "protocol/backend_delivery.h"
 
@@ -27,8 +28,7 @@ static Merlion__Enqueue *enqueue(struct arena *a, const struct write *w, const s
 
 static Merlion__Deliver *deliver(struct arena *a, const struct write *w, const struct journal *j)
 {
-    Merlion__Deliver *d = arena_alloc(a, sizeof *d);
-    merlion__deliver__init(d);
+    Merlion__Deliver *d = PROTO_NEW(a, Deliver, deliver);
     d->n_accounts = j->n;
     d->accounts = arena_alloc(a, (j->n + 1) * sizeof *d->accounts);
     memcpy(d->accounts, j->accounts, j->n * sizeof *d->accounts);
@@ -53,7 +53,7 @@ Merlion__Deliver *journal_pack(struct services *s, struct arena *a, const struct
                                const struct command_body *body, int *status_r)
 {
     Merlion__Deliver *d = NULL;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if ((*status_r = store_view_open(s->store, &v)) != 0)
         return NULL;
     struct journal *j = mem_alloc(sizeof *j);
@@ -70,7 +70,6 @@ Merlion__Deliver *journal_pack(struct services *s, struct arena *a, const struct
         log_event(LOG_ERROR, "no copy for the journal: nobody can take it", LOG_B("id", w->session));
         *status_r = journal_is_required(v) ? ERR_NOSPACE : 0;
     }
-    store_view_close(&v);
     mem_free(j);
     return d;
 }

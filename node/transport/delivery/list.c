@@ -151,8 +151,7 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
     arena_close(&arena);
     store_view_close(&v);
     if (more) {
-        mem_free(r->accounts);
-        r->accounts = NULL;
+        mem_free(PTR_TAKE(r->accounts));
         r->n = 0;
         r->kind = RECIPIENT_MANY;
     } else if (back == SRS_GOOD && r->kind == RECIPIENT_FOREIGN) {

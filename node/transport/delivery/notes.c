@@ -119,7 +119,7 @@ void notes_proxied(struct trace *t, const char *cluster, const struct backend_re
 
 static void mail_begin(struct note *n, const struct notes_delivery *d, enum note_kind kind)
 {
-    struct buf author = {0};
+    AUTO_BUF author = {};
     if (d->summary.n)
         mime_summary_author(d->summary, &author);
     note_begin(n, kind);
@@ -127,7 +127,6 @@ static void mail_begin(struct note *n, const struct notes_delivery *d, enum note
     note_text(n, NOTE_FROM, d->w->sender);
     author_note(n, buf_slice(&author), d->w->sender);
     message_id_note(n, d->summary);
-    buf_close(&author);
 }
 
 /* One that goes to many takes several notes. */
@@ -232,7 +231,7 @@ void notes_saved(struct trace *t, const struct write *w, unsigned i, struct slic
 
 void notes_imported(struct trace *t, const struct notes_import *i)
 {
-    struct buf from = {0};
+    AUTO_BUF from = {};
     struct note n;
     if (!trace_wants(t))
         return;
@@ -244,7 +243,6 @@ void notes_imported(struct trace *t, const struct notes_import *i)
     note_number(&n, NOTE_MAILBOX, i->mailbox);
     note_number(&n, NOTE_UID, i->uid);
     trace_add(t, &n);
-    buf_close(&from);
 }
 
 void notes_fetched(struct trace *t, const struct backend_client *client, uint64_t mailbox, const struct uid_set *uids)

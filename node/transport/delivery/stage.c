@@ -44,8 +44,7 @@ struct stage *stage_new_packer(void)
 
 void stage_free(struct stage **sp)
 {
-    struct stage *s = *sp;
-    *sp = NULL;
+    struct stage *s = PTR_TAKE(*sp);
     if (!s)
         return;
     body_hasher_drop(&s->name);

@@ -66,8 +66,7 @@ void colleague_names_free(struct colleague_names **names)
 {
     if (*names)
         lru_close(&(*names)->tables);
-    mem_free(*names);
-    *names = NULL;
+    mem_free(PTR_TAKE(*names));
 }
 
 /* ---- building ---- */

@@ -89,7 +89,7 @@ uint64_t confusable_hash(uint64_t hash, struct slice text)
 /* Of how it looks, without dots and hyphens. */
 static uint64_t domain_hash(struct slice domain)
 {
-    struct buf unicode = {0};
+    AUTO_BUF unicode = {};
     char look[CONFUSABLE_CHARACTER_MAX];
     uint64_t hash = 1;
     int32_t c;
@@ -106,7 +106,6 @@ static uint64_t domain_hash(struct slice domain)
             hash = confusable_hash(hash, slice_make(look, confusable_character(c, look)));
         domain = slice_from(domain, width > 0 ? (size_t)width : 1);
     }
-    buf_close(&unicode);
     return hash;
 }
 

@@ -46,7 +46,7 @@ static const char *network_read(const char *given, struct buf *out)
 const char *sender_pattern_read(const char *given, struct buf *out)
 {
     char ascii[ADDRESS_TEXT_MAX];
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice canonical;
     if (!strchr(given, '@') && (strpbrk(given, ":/") || given[strspn(given, "0123456789.")] == 0))
         return network_read(given, out);
@@ -57,7 +57,6 @@ const char *sender_pattern_read(const char *given, struct buf *out)
         strchr(ascii, '@') ? store_address_form(&arena, text, &canonical) : store_domain_form(&arena, text, &canonical);
     if (valid)
         buf_append_slice(out, canonical);
-    arena_close(&arena);
     return valid ? NULL : "a mail address, a domain or a network";
 }
 

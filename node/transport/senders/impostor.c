@@ -2,6 +2,7 @@
 
 #include "base/arena_take.h"
 #include "base/domain_part.h"
+#include "base/json.h"
 #include "node/core/settings/settings.h"
 #include "node/transport/senders/confusable.h"
 #include "node/transport/senders/match.h"
@@ -36,7 +37,7 @@ static bool address_add(void *arg, const struct mime_address *a)
 {
     struct field_reader *r = arg;
     struct impostor_check *c = r->check;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (a->kind == MIME_ADDRESS_GROUP_END)
         return true;
     struct impostor *added = &c->addresses[c->address_n++];
@@ -46,7 +47,6 @@ static bool address_add(void *arg, const struct mime_address *a)
     buf_append_byte(&text, '@');
     buf_append_slice(&text, a->host);
     added->address = sender_address_normalize(&c->arena, buf_slice(&text));
-    buf_close(&text);
     return ++r->n < IMPOSTOR_ADDRESSES_MAX;
 }
 
@@ -248,11 +248,10 @@ const char *impostor_action_name(struct store_view *v, struct slice domain)
 static bool is_known_to(struct impostor_check *c, uint64_t account, const struct impostor *a)
 {
     const struct slice value = attribute_value(c->view, owner_account(account), KNOWN_SENDERS_ATTRIBUTE);
-    json_t *known = value.n > 0 && can_be_excepted(c, a) ? json_loadb((const char *)value.p, value.n, 0, NULL) : NULL;
+    json_auto_t *known = value.n > 0 && can_be_excepted(c, a) ? json_parse(value, 0) : NULL;
     bool found = false;
     for (size_t i = 0; i < json_array_size(known) && !found; i++)
-        found = slice_ieq(slice_str(json_string_value(json_array_get(known, i))), a->address);
-    json_decref(known);
+        found = slice_ieq(json_slice_at(known, i), a->address);
     return found;
 }
 

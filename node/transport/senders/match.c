@@ -80,7 +80,7 @@ static void address_add(struct sender_matcher *m, const char *given, enum origin
 static void networks_add(struct sender_matcher *m)
 {
     struct network client;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (network_parse(slice_str(m->sender->client), &client) != 0)
         return;
     for (unsigned bits = sender_network_is_ipv4(&client) ? NETWORK_IPV4_BITS : 0; bits <= client.bits; bits++) {
@@ -88,7 +88,6 @@ static void networks_add(struct sender_matcher *m)
         sender_network_write(&client, bits, &text);
         m->host = candidate_add(m, buf_slice(&text), bits + 1, ORIGIN_CLIENT);
     }
-    buf_close(&text);
 }
 
 static void candidates_prepare(struct sender_matcher *m)
@@ -225,7 +224,7 @@ static void rule_write(struct sender_rule rule, struct buf *out)
 
 void sender_match_describe(const struct sender_matcher *m, struct sender_match match, char *out, size_t size)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (match.outcome != SENDER_NEUTRAL)
         rule_write(match.decided, &text);
     if (match.outcome == SENDER_ALLOWED && m->sender->objected) {
@@ -234,9 +233,7 @@ void sender_match_describe(const struct sender_matcher *m, struct sender_match m
         rule_write(match.ignored, &text);
         buf_printf(&text, " has no effect: %s", match.why_ignored);
     }
-    buf_append_byte(&text, 0);
-    snprintf(out, size, "%s", (const char *)buf_slice(&text).p);
-    buf_close(&text);
+    snprintf(out, size, "%s", buf_terminate(&text));
 }
 
 void sender_matcher_close(struct sender_matcher *m)

@@ -135,20 +135,12 @@ static void words_split(struct slice name, bool lowers, char texts[WORDS_MAX][WO
 
 /* ---- what words mean ---- */
 
-static size_t span_of(struct slice text, const char *letters)
-{
-    size_t n = 0;
-    while (n < text.n && text.p[n] && strchr(letters, text.p[n]))
-        n++;
-    return n;
-}
-
 static const char consonants[] = "bcdfghjklmnpqrstvwxyz";
 
 /* Could it be one character of a romanized Chinese name? */
 static bool is_syllable(const struct word *w)
 {
-    const size_t initial = span_of(w->text, consonants), vowels = span_of(slice_from(w->text, initial), "aeiou");
+    const size_t initial = slice_span(w->text, consonants), vowels = slice_span(slice_from(w->text, initial), "aeiou");
     const struct slice final = slice_from(w->text, initial + vowels);
     if (vowels == 0)
         return list_has(" ng sng tng ", w->text);
@@ -161,7 +153,7 @@ static bool is_syllable(const struct word *w)
 static bool is_initials(const struct word *w)
 {
     return (w->text.n == 1 && w->text.p[0] < 0x80) ||
-           (w->text.n <= 3 && span_of(w->text, "bcdfghjklmnpqrstvwxz") == w->text.n && !is_syllable(w));
+           (w->text.n <= 3 && slice_span(w->text, "bcdfghjklmnpqrstvwxz") == w->text.n && !is_syllable(w));
 }
 
 /* "Bin" is also a syllable of Chinese names. */

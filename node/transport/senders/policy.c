@@ -81,8 +81,7 @@ void sender_recipient_check(struct store_view *v, const struct list_gate *gate, 
             blocks_check(v, address, r);
     }
     if (r->kind != RECIPIENT_LOCAL) {
-        mem_free(r->accounts);
-        r->accounts = NULL;
+        mem_free(PTR_TAKE(r->accounts));
         r->n = 0;
     }
 }

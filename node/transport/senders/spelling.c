@@ -16,20 +16,16 @@ static int form_find(struct store_view *v, struct attribute_owner owner, struct 
 
 void sender_entry_respell(struct store_view *v, struct attribute_owner owner, struct buf *name)
 {
-    struct buf found = {0};
+    AUTO_BUF found = {};
     struct slice value;
     if (!idn_is_ascii(buf_slice(name)) && form_find(v, owner, buf_slice(name), &found, &value) == 0) {
-        buf_clear(name);
-        buf_append_slice(name, buf_slice(&found));
+        buf_set(name, buf_slice(&found));
     }
-    buf_close(&found);
 }
 
 int sender_entry_get(struct store_view *v, struct attribute_owner owner, struct slice name, struct slice *value_r)
 {
-    struct buf found = {0};
-    int rc =
-        idn_is_ascii(name) ? store_attribute_get(v, owner, name, value_r) : form_find(v, owner, name, &found, value_r);
-    buf_close(&found);
-    return rc;
+    AUTO_BUF found = {};
+    return idn_is_ascii(name) ? store_attribute_get(v, owner, name, value_r)
+                              : form_find(v, owner, name, &found, value_r);
 }

@@ -25,6 +25,12 @@ static void orders_ascend(void **state)
     const struct slice slices[] = {
         {0}, SLICE_LITERAL("a"), SLICE_LITERAL("a\0"), SLICE_LITERAL("b"), SLICE_LITERAL("\xff")};
     const char *const strings[] = {"", "B", "a", "ab", "\xff"};
+    const int64_t signed_numbers[] = {INT64_MIN, -1, 0, INT64_MAX};
+    const uint8_t packed[][8] = {{0}, {255}, {0, 1}, {[7] = 128}};
+    const char names[][3] = {"", "B", "a", "ab"};
+    ascending_check(order_i64, signed_numbers, sizeof signed_numbers, sizeof signed_numbers[0]);
+    ascending_check(order_le64, packed, sizeof packed, sizeof packed[0]);
+    ascending_check(order_chars, names, sizeof names, sizeof names[0]);
     ascending_check(order_u32, small, sizeof small, sizeof small[0]);
     ascending_check(order_u64, large, sizeof large, sizeof large[0]);
     ascending_check(order_slice, slices, sizeof slices, sizeof slices[0]);

@@ -135,7 +135,7 @@ static int certificate_get_new(struct acme *a, struct acme_client *c, const char
 {
     struct acme_key *key = NULL;
     struct acme_certificate made;
-    struct buf chain = {0};
+    AUTO_BUF chain = {};
     struct err_detail e = {{0}};
     if (keep_key(&a->keep, name, &key)) {
         trouble(a, c, name,
@@ -163,7 +163,6 @@ static int certificate_get_new(struct acme *a, struct acme_client *c, const char
     }
     a->made = false;
     acme_key_free(&key);
-    buf_close(&chain);
     return r;
 }
 

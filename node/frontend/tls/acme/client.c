@@ -50,10 +50,8 @@ static bool http_date_read(struct slice field, int64_t *s_r)
     static const char *const forms[] = {"%a, %d %b %Y %H:%M:%S GMT", "%a, %d-%b-%y %H:%M:%S GMT",
                                         "%a %b %d %H:%M:%S %Y"};
     char text[64];
-    if (field.n == 0 || field.n >= sizeof text)
+    if (field.n == 0 || !slice_copy(text, sizeof text, field))
         return false;
-    memcpy(text, field.p, field.n);
-    text[field.n] = 0;
     for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
         struct tm tm = {0};
         if (strptime(text, forms[i], &tm) == text + field.n) {

@@ -40,12 +40,11 @@ static void drop(struct changes *c, void (*setting_of)(const char *name, char ou
 static void trouble_settle(struct keep *k, struct changes *c, const char *name)
 {
     struct certificate_trouble t;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(k->services->store, &v))
         return;
     if (certificate_trouble_get(v, &k->wish, name, &t))
         drop(c, certificate_trouble_setting, name);
-    store_view_close(&v);
 }
 
 /* Also frees them. */
@@ -67,26 +66,24 @@ static int changes_write(struct keep *k, struct changes *c, struct err_detail *e
 /* Appends its value; false: it is not set, or cannot be read now. */
 static bool setting_copy(struct keep *k, const char *name, struct buf *out)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice value;
     if (store_view_open(k->services->store, &v))
         return false;
     bool there = store_setting_get(v, slice_str(name), &value) == 0;
     if (there)
         buf_append_slice(out, value);
-    store_view_close(&v);
     return there;
 }
 
 void keep_wish_read(struct keep *k)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     k->wish.n = 0;
     if (store_view_open(k->services->store, &v))
         return;
     if (certificates_wish_get(v, &k->wish))
         k->wish.n = 0;
-    store_view_close(&v);
 }
 
 /* The operator has not changed it since the round began. */
@@ -100,7 +97,7 @@ bool keep_due_find(struct keep *k, char name_r[CERTIFICATE_NAME_MAX + 1])
     const struct certificates_wish *w = &k->wish;
     int64_t now = replication_trusted_ms(k->services->replication);
     struct certificate_trouble all;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     bool found = false;
     if (w->n == 0 || store_view_open(k->services->store, &v))
         return false;
@@ -110,7 +107,6 @@ bool keep_due_find(struct keep *k, char name_r[CERTIFICATE_NAME_MAX + 1])
         found = certificate_is_due(v, w, w->names[i], now);
         memcpy(name_r, w->names[i], sizeof w->names[i]);
     }
-    store_view_close(&v);
     return found;
 }
 
@@ -132,7 +128,7 @@ static bool wished(const struct certificates_wish *w, struct slice name)
 /* Adds the name to acme.names, unless it is there. */
 static void name_add(struct keep *k, struct changes *c, const char *name)
 {
-    struct buf names = {0};
+    AUTO_BUF names = {};
     bool is_listed = false;
     setting_copy(k, "acme.names", &names);
     for (struct slice rest = buf_slice(&names); rest.n > 0 && !is_listed;)
@@ -141,12 +137,11 @@ static void name_add(struct keep *k, struct changes *c, const char *name)
         buf_printf(&names, " %s", name);
         change(c, "acme.names", &names);
     }
-    buf_close(&names);
 }
 
 bool keep_has_unwished(struct keep *k)
 {
-    struct buf names = {0};
+    AUTO_BUF names = {};
     struct slice rest, one;
     bool any = k->wish.n == 0 && setting_copy(k, "acme.account", &names);
     buf_clear(&names);
@@ -154,7 +149,6 @@ bool keep_has_unwished(struct keep *k)
     rest = buf_slice(&names);
     while (!any && (one = certificates_name_next(&rest)).n > 0)
         any = !wished(&k->wish, one);
-    buf_close(&names);
     return any;
 }
 
@@ -250,7 +244,7 @@ int keep_eab(struct keep *k, struct certificates_eab *eab_r, struct buf *mac_key
 bool keep_chain(struct keep *k, const char *name, struct buf *out, int64_t *due_ms_r)
 {
     struct certificate_kept kept;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(k->services->store, &v))
         return false;
     bool there = certificate_get(v, name, &kept);
@@ -258,7 +252,6 @@ bool keep_chain(struct keep *k, const char *name, struct buf *out, int64_t *due_
         buf_append_slice(out, kept.chain);
         *due_ms_r = kept.due_ms;
     }
-    store_view_close(&v);
     return there;
 }
 
@@ -325,14 +318,13 @@ int keep_certificate(struct keep *k, const char *name, const struct acme_key *ke
 static bool failures_get(struct keep *k, const char *name, uint64_t *n_r)
 {
     struct certificate_trouble t;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     *n_r = 0;
     if (store_view_open(k->services->store, &v))
         return true;
     bool holds = wish_holds(k, v);
     if (certificate_trouble_get(v, &k->wish, name, &t))
         *n_r = t.failures;
-    store_view_close(&v);
     return holds;
 }
 

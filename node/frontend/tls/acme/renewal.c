@@ -32,12 +32,11 @@ int64_t renewal_time(struct renewal *r, const struct acme_window *w, const struc
 void renewal_id_get(struct keep *k, const char *name, char id_r[ACME_RENEWAL_ID_MAX])
 {
     struct acme_certificate validity;
-    struct buf chain = {0};
+    AUTO_BUF chain = {};
     int64_t due_ms;
     id_r[0] = 0;
     if (keep_chain(k, name, &chain, &due_ms))
         acme_renewal_id(buf_slice(&chain), id_r, &validity);
-    buf_close(&chain);
 }
 
 /* Is it time to ask about this name? Appends its chain. */
@@ -53,14 +52,13 @@ static bool is_due(struct renewal *r, struct keep *k, const char *name, struct b
 
 bool renewals_are_due(struct renewals *all, struct keep *k)
 {
-    struct buf chain = {0};
+    AUTO_BUF chain = {};
     int64_t due_ms;
     bool any = false;
     for (unsigned i = 0; i < k->wish.n && !any; i++) {
         buf_clear(&chain);
         any = is_due(&all->names[i], k, k->wish.names[i], &chain, &due_ms);
     }
-    buf_close(&chain);
     return any;
 }
 

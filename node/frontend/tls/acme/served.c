@@ -39,8 +39,7 @@ struct served *served_new(struct services *s, struct tls *t, struct metrics *m)
 
 void served_free(struct served **s)
 {
-    mem_free(*s);
-    *s = NULL;
+    mem_free(PTR_TAKE(*s));
 }
 
 void served_changed(struct served *s)
@@ -133,7 +132,7 @@ static bool certificates_take(struct served *s, struct store_view *v, const stru
 
 static bool look(struct served *s, struct certificates_wish *w)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->services->store, &v))
         return false;
     if (certificates_wish_get(v, w))
@@ -144,7 +143,6 @@ static bool look(struct served *s, struct certificates_wish *w)
         snprintf(s->problem, sizeof s->problem,
                  "no new certificate for names whose keys cannot be decrypted: run mailctl certificate renew "
                  "--new-account to create new keys");
-    store_view_close(&v);
     return all;
 }
 

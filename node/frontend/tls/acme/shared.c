@@ -84,7 +84,7 @@ static int challenge_admit(struct pair_request *r)
 static int challenge_serve(struct pair_request *r)
 {
     char key[KEY_SIZE];
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     Merlion__Command command;
     int rc = challenge_admit(r);
     if (rc)
@@ -92,7 +92,6 @@ static int challenge_serve(struct pair_request *r)
     attributes_command_add(&arena, attributes_command(&arena, &command), owner_cluster(), key_make(r->cluster, key),
                            r->payload);
     rc = frame_commit(r->job, &command, NULL, &r->why);
-    arena_close(&arena);
     return rc;
 }
 
@@ -106,7 +105,7 @@ bool acme_shared_proof(struct store *store, struct slice host, struct slice toke
 {
     char key[KEY_SIZE];
     struct pair_peer peers[PAIR_PEERS_MAX];
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice record;
     struct challenge c;
     bool found = false;
@@ -119,7 +118,6 @@ bool acme_shared_proof(struct store *store, struct slice host, struct slice toke
                 is_shared(v, c.name);
     if (found)
         buf_append_slice(out, c.authorization);
-    store_view_close(&v);
     return found;
 }
 
@@ -130,7 +128,7 @@ unsigned acme_shared_announce(struct services *s, struct waiter *w, const char *
 {
     struct pair_peer peers[PAIR_PEERS_MAX];
     struct store_view *v;
-    struct buf request = {0};
+    AUTO_BUF request = {};
     unsigned accepted = 0;
     if (!pair_any(s) || store_view_open(s->store, &v))
         return 0;
@@ -156,6 +154,5 @@ unsigned acme_shared_announce(struct services *s, struct waiter *w, const char *
         buf_close(&calls[i].reply);
     }
     mem_free(calls);
-    buf_close(&request);
     return accepted;
 }

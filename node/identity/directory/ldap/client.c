@@ -196,10 +196,9 @@ int ldap_client_open(const struct ldap_config *config, unsigned server, const st
 
 void ldap_client_free(struct ldap_client **client)
 {
-    struct ldap_client *c = *client;
+    struct ldap_client *c = PTR_TAKE(*client);
     if (!c)
         return;
-    *client = NULL;
     c->stream.deadline_ms = 0; /* the unbind request is sent only if that needs no wait */
     if (c->session)
         ldap_unbind_ext(c->session, NULL, NULL);

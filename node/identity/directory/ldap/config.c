@@ -263,10 +263,8 @@ int ldap_config_from_json(const json_t *object, struct ldap_config *config_r, st
 
 int ldap_config_parse(struct slice stored, struct ldap_config *config_r, struct err_detail *e)
 {
-    json_t *object = json_loadb((const char *)stored.p, stored.n, 0, NULL);
-    int rc = ldap_config_from_json(object, config_r, e);
-    json_decref(object);
-    return rc;
+    json_auto_t *object = json_parse(stored, 0);
+    return ldap_config_from_json(object, config_r, e);
 }
 
 void ldap_config_close(struct ldap_config *config)

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/escape.h"
+#include "base/format.h"
 #include "node/identity/directory/ldap/client_cert.h"
 #include "node/identity/directory/ldap/mapping.h"
 #include "node/core/runtime/address.h"
@@ -10,7 +11,6 @@
 #include <inttypes.h>
 #include <ldap.h>
 #include <openssl/x509_vfy.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 enum { SAMPLE_MAX = 2000 }; /* entries to read; more than the default size limits of OpenLDAP and Active Directory */
@@ -50,10 +50,7 @@ __attribute__((format(printf, 5, 6))) static void report(struct run *r, const ch
     static const char *const results[] = {"ok", "warning", "failed"};
     char text[1024];
     struct buf detail = {0};
-    va_list ap;
-    va_start(ap, format);
-    vsnprintf(text, sizeof text, format, ap);
-    va_end(ap);
+    FORMAT_ARGUMENTS(text, format);
     escape_text(slice_str(text), ESCAPE_LINE, &detail);
     buf_append_byte(&detail, 0);
     json_array_append_new(r->steps,
@@ -369,7 +366,7 @@ static bool account_find(struct run *r, struct store_view *v, const struct ldap_
 
 static void account_report(struct run *r, const struct ldap_record *record)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice id = {0};
     if (!has_address_in(record, r->d->domain)) {
         report(r, "account", WARNING, NULL, "the entry's address is not in %s", r->d->domain);
@@ -384,7 +381,6 @@ static void account_report(struct run *r, const struct ldap_record *record)
                "the account with this address %s", id.n ? "belongs to another entry" : "is local");
     else
         report(r, "account", PASSED, NULL, "synchronized");
-    store_view_close(&v);
 }
 
 static int user_found(void *arg, const struct ldap_entry *entry)
@@ -423,7 +419,7 @@ static bool user_test(struct run *r, unsigned server)
 {
     const char *attributes[LDAP_QUERY_ATTRIBUTES];
     struct ldap_query query = ldap_users_query(r->d->config, attributes);
-    struct buf filter = {0};
+    AUTO_BUF filter = {};
     ldap_filter_by_address(r->d->config, slice_str(r->d->address), &filter);
     query.filter = (const char *)buf_slice(&filter).p;
     query.unpaged = true;
@@ -437,7 +433,6 @@ static bool user_test(struct run *r, unsigned server)
     else if (answered && r->d->password)
         answered = user_bind(r, client);
     ldap_client_free(&client);
-    buf_close(&filter);
     return answered;
 }
 

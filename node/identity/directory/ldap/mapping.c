@@ -4,7 +4,6 @@
 #include "base/order.h"
 #include "protocol/admin/size.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { ID_MAX = 255, ACCOUNT_LOCKOUT = 0x10 /* a bit of userAccountControl */ };

@@ -38,11 +38,9 @@ struct ldap_pool *ldap_pool_new(size_t shared_size)
 
 static struct queue *queue_get(struct ldap_pool *pool, struct slice key)
 {
-    LIST_EACH(it, next, &pool->queues) {
-        struct queue *q = container_of(it, struct queue, link);
+    LIST_EACH_OF(struct queue, q, &pool->queues, link)
         if (slice_eq(slice_str(q->key), key))
             return q;
-    }
     struct queue *q = mem_zalloc(sizeof *q);
     q->pool = pool;
     q->key = mem_strndup(key);
@@ -153,6 +151,5 @@ void ldap_pool_free(struct ldap_pool **pool)
         return;
     pthread_cond_destroy(&(*pool)->thread_ended);
     pthread_mutex_destroy(&(*pool)->lock);
-    mem_free(*pool);
-    *pool = NULL;
+    mem_free(PTR_TAKE(*pool));
 }

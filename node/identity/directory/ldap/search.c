@@ -263,7 +263,7 @@ static char **requested_list(struct arena *a, const struct ldap_query *q)
 
 int ldap_client_search(struct ldap_client *client, const struct ldap_query *query, struct err_detail *e)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct search s = {.client = client,
                        .query = query,
                        .e = e,
@@ -275,6 +275,5 @@ int ldap_client_search(struct ldap_client *client, const struct ldap_query *quer
         buf_close(&s.collected[i].values);
     ber_memfree(s.cookie.bv_val);
     arena_close(&s.entry);
-    arena_close(&a);
     return rc;
 }

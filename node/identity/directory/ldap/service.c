@@ -445,11 +445,10 @@ uint64_t ldap_service_failing_account(struct ldap_service *service)
 
 void ldap_service_test(struct ldap_service *service, uint64_t account)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(service->services->store, &v) != 0)
         return;
     outage_suspect(service, checksum64(account_domain(v, account)), account, 0);
-    store_view_close(&v);
 }
 
 int64_t ldap_service_answered_ms(struct ldap_service *service, uint64_t account)
@@ -490,6 +489,5 @@ void ldap_service_free(struct ldap_service **service)
         return;
     ldap_pool_free(&(*service)->pool);
     pthread_mutex_destroy(&(*service)->lock);
-    mem_free(*service);
-    *service = NULL;
+    mem_free(PTR_TAKE(*service));
 }

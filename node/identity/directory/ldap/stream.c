@@ -12,7 +12,6 @@
 #include <openssl/x509v3.h>
 #include <poll.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -253,8 +252,7 @@ void ldap_stream_close(struct ldap_stream *s)
 {
     if (s->tls && s->status == 0)
         SSL_shutdown(s->tls);
-    SSL_free(s->tls);
-    s->tls = NULL;
+    SSL_free(PTR_TAKE(s->tls));
     ERR_clear_error();
     if (s->fd >= 0)
         close(s->fd);

@@ -136,8 +136,7 @@ static void userinfo_request(struct flow *f, const char *access_token)
 {
     struct buf header = {0};
     buf_printf(&header, "Authorization: Bearer %s\r\n", access_token);
-    buf_append_byte(&header, 0);
-    f->exchange.fetch = (struct fetch){.headers = (const char *)buf_slice(&header).p};
+    f->exchange.fetch = (struct fetch){.headers = buf_terminate(&header)};
     request_start(f, &f->provider->userinfo_endpoint, userinfo_fetched);
     provider_fetch(f->provider, &f->exchange.fetch);
     buf_wipe(&header);

@@ -1,6 +1,5 @@
 #include "node/identity/directory/oidc/check.h"
 
-#include "base/base64.h"
 #include "base/domain_part.h"
 #include "base/json.h"
 #include "node/identity/directory/address_tenure.h"
@@ -337,10 +336,7 @@ static void endpoints_refreshed(struct refresh_wait *w, int status)
 
 bool token_is_b64token(struct slice token)
 {
-    for (size_t i = 0; i < token.n; i++)
-        if (base64_value(token.p[i]) < 0 && (token.p[i] == 0 || !strchr("-._~=", token.p[i])))
-            return false;
-    return token.n > 0;
+    return token.n > 0 && slice_is_alnum(token, "+/-._~=");
 }
 
 static void opaque_check(struct token_check *c)

@@ -7,8 +7,6 @@
 #include "node/core/runtime/fetch.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <strings.h>
 
 enum { NAME_MAX_BYTES = 512 };
 

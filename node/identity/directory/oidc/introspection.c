@@ -9,12 +9,6 @@ static const char google_tokeninfo[] = "https://oauth2.googleapis.com/tokeninfo"
 
 static void queue_run(struct provider *p);
 
-static const char *text_finish(struct buf *text)
-{
-    buf_append_byte(text, 0);
-    return (const char *)buf_slice(text).p;
-}
-
 static bool is_tokeninfo(const struct introspection *i)
 {
     return !i->userinfo && oidc_config_is_google(&i->provider->config);
@@ -66,7 +60,7 @@ static void request_done(struct fetch *f, const struct fetch_response *response,
     struct introspection *i = container_of(f, struct introspection, fetch);
     struct provider *p = i->provider;
     struct err_detail e;
-    json_t *claims = NULL;
+    json_auto_t *claims = NULL;
     int rc = !response     ? err_set(&e, ERR_UNAVAILABLE, "%s", why)
              : i->userinfo ? userinfo_read(response, &claims, &e)
                            : response_read(p, response, &claims, &e);
@@ -75,14 +69,13 @@ static void request_done(struct fetch *f, const struct fetch_response *response,
     p->running_n--;
     queue_run(p);
     i->done(i, rc, claims);
-    json_decref(claims);
 }
 
 static void bearer_send(struct provider *p, struct introspection *i)
 {
     struct buf header = {0};
     buf_printf(&header, "Authorization: Bearer %.*s\r\n", (int)i->token.n, (const char *)i->token.p);
-    i->fetch.headers = text_finish(&header);
+    i->fetch.headers = buf_terminate(&header);
     provider_fetch(p, &i->fetch);
     buf_wipe(&header);
 }

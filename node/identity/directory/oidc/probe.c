@@ -88,7 +88,7 @@ static void keys_report(struct probe *p)
         step_add(p, "keys", ERR_UNAVAILABLE, provider->failure[REQUEST_KEYS].text);
         return;
     }
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_printf(&text, "%s has %zu usable signing key%s", provider->keys_endpoint.url, n, n == 1 ? "" : "s");
     for (size_t i = 0; i < n && i < KEY_IDS_SHOWN; i++) {
         const char *id = jwks_key_id(provider->keys, i);
@@ -98,7 +98,6 @@ static void keys_report(struct probe *p)
     bool introspects = provider->config.client_id &&
                        (provider->introspection_endpoint.url || oidc_config_is_google(&provider->config));
     step_add(p, "keys", n > 0 || introspects ? 0 : ERR_UNAVAILABLE, (const char *)buf_slice(&text).p);
-    buf_close(&text);
 }
 
 static void refreshed(struct refresh_wait *w, int status)
@@ -150,8 +149,7 @@ void probe_begin(struct provider_context *context, struct oidc_probe *request, s
 
 void probes_cancel(struct list *running)
 {
-    LIST_EACH(link, next, running) {
-        struct probe *p = container_of(link, struct probe, link);
+    LIST_EACH_OF(struct probe, p, running, link) {
         struct provider *provider = p->provider;
         p->canceled = true;
         provider_free(&provider); /* ends the step in progress, and with it the probe */

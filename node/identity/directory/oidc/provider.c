@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/percent.h"
+#include "io/loop.h"
 #include "node/identity/directory/oidc/hosts.h"
 
 #include <stdio.h>
@@ -27,8 +28,7 @@ struct provider *provider_new(struct provider_context *context, const char *doma
     list_init(&p->queued);
     list_init(&p->running);
     list_init(&p->exchanges);
-    uv_timer_init(context->loop, &p->timer);
-    p->timer.data = p;
+    loop_timer_init(context->loop, &p->timer, p);
     return p;
 }
 
@@ -67,8 +67,7 @@ static void timer_closed(uv_handle_t *timer)
 
 void provider_free(struct provider **provider)
 {
-    struct provider *p = *provider;
-    *provider = NULL;
+    struct provider *p = PTR_TAKE(*provider);
     if (!p)
         return;
     fetch_cancel(&p->fetch);
@@ -114,7 +113,7 @@ void provider_fetch(struct provider *p, struct fetch *f)
 /* RFC 6749 2.3.1: the client id and the secret are form-encoded before Basic authentication. */
 void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice secret)
 {
-    struct buf user = {0};
+    AUTO_BUF user = {};
     struct buf password = {0};
     percent_encode(slice_str(p->config.client_id), PERCENT_FORM, &user);
     percent_encode(secret, PERCENT_FORM, &password);
@@ -123,7 +122,6 @@ void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice 
     f->user = (const char *)buf_slice(&user).p;
     f->password = (const char *)buf_slice(&password).p;
     provider_fetch(p, f);
-    buf_close(&user);
     buf_wipe(&password);
 }
 
@@ -192,7 +190,7 @@ static void endpoint_read(const struct provider *p, const json_t *document, cons
 /* Discovery 4.3: the document must name exactly the issuer that it was fetched for. */
 static int document_read(struct provider *p, struct slice text, struct err_detail *e)
 {
-    json_t *document = jwt_object_parse(text);
+    json_auto_t *document = jwt_object_parse(text);
     const char *issuer = json_get_string(document, "issuer");
     int rc = 0;
     if (!issuer)
@@ -212,7 +210,6 @@ static int document_read(struct provider *p, struct slice text, struct err_detai
         if (!p->userinfo_endpoint.url)
             p->failure[REQUEST_USERINFO].text[0] = 0;
     }
-    json_decref(document);
     return rc;
 }
 

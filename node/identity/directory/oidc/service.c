@@ -390,8 +390,7 @@ void oidc_service_stop(struct oidc_service *s)
 
 void oidc_service_free(struct oidc_service **service)
 {
-    struct oidc_service *s = *service;
-    *service = NULL;
+    struct oidc_service *s = PTR_TAKE(*service);
     if (!s)
         return;
     oidc_service_stop(s);

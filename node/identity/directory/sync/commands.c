@@ -48,8 +48,7 @@ static bool alias_is_local(const struct step *s, const char *address)
 
 static Merlion__Attribute *attribute_new(const struct step *s, const char *name, struct slice value)
 {
-    Merlion__Attribute *attribute = arena_alloc(s->arena, sizeof *attribute);
-    merlion__attribute__init(attribute);
+    Merlion__Attribute *attribute = PROTO_NEW(s->arena, Attribute, attribute);
     attribute->name = binary_of(slice_str(name));
     attribute->value = binary_of(value);
     return attribute;
@@ -120,8 +119,7 @@ static enum sync_step hold_step(struct step *s, size_t step)
 
 static Merlion__UserSet *user_set(const struct step *s)
 {
-    Merlion__UserSet *op = arena_alloc(s->arena, sizeof *op);
-    merlion__user_set__init(op);
+    Merlion__UserSet *op = PROTO_NEW(s->arena, UserSet, user_set);
     op->address = text(s->change->address);
     s->command->op_case = MERLION__COMMAND__OP_USER_SET;
     s->command->user_set = op;
@@ -212,8 +210,7 @@ static enum sync_step add_step(struct step *s, size_t step)
 {
     if (step > 0)
         return SYNC_STEP_DONE;
-    Merlion__UserAdd *op = arena_alloc(s->arena, sizeof *op);
-    merlion__user_add__init(op);
+    Merlion__UserAdd *op = PROTO_NEW(s->arena, UserAdd, user_add);
     op->address = text(s->change->address);
     op->password = text(s->plan->password);
     op->quota_bytes = s->change->quota;
@@ -229,8 +226,7 @@ static enum sync_step add_step(struct step *s, size_t step)
 
 static Merlion__AliasAdd *alias_add(const struct step *s, const char *address)
 {
-    Merlion__AliasAdd *op = arena_alloc(s->arena, sizeof *op);
-    merlion__alias_add__init(op);
+    Merlion__AliasAdd *op = PROTO_NEW(s->arena, AliasAdd, alias_add);
     op->address = text(address);
     s->command->op_case = MERLION__COMMAND__OP_ALIAS_ADD;
     s->command->alias_add = op;
@@ -262,8 +258,7 @@ static enum sync_step alias_remove_step(struct step *s, size_t step)
         return SYNC_STEP_DONE;
     if (alias_is_local(s, s->change->address) || hash_table_get(&s->plan->failed, slice_str(s->change->id)))
         return SYNC_STEP_STALE;
-    Merlion__AliasRemove *op = arena_alloc(s->arena, sizeof *op);
-    merlion__alias_remove__init(op);
+    Merlion__AliasRemove *op = PROTO_NEW(s->arena, AliasRemove, alias_remove);
     op->address = text(s->change->address);
     s->command->op_case = MERLION__COMMAND__OP_ALIAS_REMOVE;
     s->command->alias_remove = op;
@@ -307,8 +302,7 @@ static enum sync_step rename_redirect(const struct step *s)
 static enum sync_step rename_move(const struct step *s)
 {
     const struct sync_change *c = s->change;
-    Merlion__UserRename *op = arena_alloc(s->arena, sizeof *op);
-    merlion__user_rename__init(op);
+    Merlion__UserRename *op = PROTO_NEW(s->arena, UserRename, user_rename);
     op->from = text(c->address);
     op->to = text(c->to);
     op->no_alias = c->no_alias;
@@ -323,8 +317,7 @@ static enum sync_step rename_move(const struct step *s)
 
 static enum sync_step forward_retarget(const struct step *s, uint64_t account)
 {
-    Merlion__ForwardRetarget *op = arena_alloc(s->arena, sizeof *op);
-    merlion__forward_retarget__init(op);
+    Merlion__ForwardRetarget *op = PROTO_NEW(s->arena, ForwardRetarget, forward_retarget);
     op->account = account;
     op->from = text(s->change->address);
     op->to = text(s->change->to);

@@ -1,8 +1,7 @@
 /* The planner's entry point, and its protection against a snapshot that lacks entries by mistake. */
 #include "node/identity/directory/sync/internal.h"
 
-#include <stdarg.h>
-#include <stdio.h>
+#include "base/format.h"
 
 enum {
     TEXT_MAX = 1024,
@@ -15,29 +14,19 @@ enum {
     DEPARTURES_HIGH = 200,
 };
 
-__attribute__((format(printf, 2, 0))) static char *text_make(struct planner *p, const char *format, va_list ap)
-{
-    char text[TEXT_MAX];
-    vsnprintf(text, sizeof text, format, ap);
-    return arena_str(p->arena, slice_str(text));
-}
-
 char *planner_format(struct planner *p, const char *format, ...)
 {
-    va_list ap;
-    va_start(ap, format);
-    char *text = text_make(p, format, ap);
-    va_end(ap);
-    return text;
+    char text[TEXT_MAX];
+    FORMAT_ARGUMENTS(text, format);
+    return arena_str(p->arena, slice_str(text));
 }
 
 void planner_skip(struct planner *p, const struct subject *s, const char *format, ...)
 {
-    va_list ap;
+    char reason[TEXT_MAX];
+    FORMAT_ARGUMENTS(reason, format);
     struct sync_skip *skip = arena_alloc(p->arena, sizeof *skip);
-    va_start(ap, format);
-    skip->reason = text_make(p, format, ap);
-    va_end(ap);
+    skip->reason = arena_str(p->arena, slice_str(reason));
     skip->dn = planner_format(p, "%s", s->entry->dn);
     *p->skip_end = skip;
     p->skip_end = &skip->next;
@@ -111,8 +100,7 @@ static bool is_mass_departure(size_t missing, size_t total)
 
 static size_t baseline_next(struct slice *stored, size_t present)
 {
-    uint64_t n;
-    return slice_u64(slice_word(stored), present, &n) == 0 ? (size_t)n : present;
+    return (size_t)slice_u64_or(slice_word(stored), present, present);
 }
 
 static void hold_plan(struct planner *p, const struct sync_removals *baseline)

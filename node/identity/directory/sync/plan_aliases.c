@@ -195,7 +195,7 @@ static void stored_members(struct planner *p, const struct place *list, struct b
 
 static void members_compare(struct planner *p, const struct place *list, struct buf *members)
 {
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
     stored_members(p, list, &stored);
     p->plan->managed.members += count_of(&stored);
     for (size_t i = 0; i < count_of(&stored); i++)
@@ -204,7 +204,6 @@ static void members_compare(struct planner *p, const struct place *list, struct 
         buf_append_slice(members, buf_slice(&stored));
         set_sort(members);
     }
-    buf_close(&stored);
 }
 
 /* The name includes the number of parts, so that a list switches to a new division in one command. */
@@ -260,7 +259,7 @@ static void list_set(struct planner *p, struct subject *group, struct buf *membe
 
 static void list_plan(struct planner *p, struct subject *group)
 {
-    struct buf members = {0};
+    AUTO_BUF members = {};
     if (members_expand(p, group, &members)) {
         if (group->list)
             members_compare(p, group->list, &members);
@@ -269,7 +268,6 @@ static void list_plan(struct planner *p, struct subject *group)
         planner_skip(p, group, "the groups have more than %d memberships in all", LIST_WORK_MAX);
         group->frozen = true;
     }
-    buf_close(&members);
 }
 
 /* ---- who gets which address ---- */

@@ -17,10 +17,9 @@ static size_t servers_shared(const json_t *a, const json_t *b)
 {
     size_t n = 0;
     for (size_t i = 0; i < json_array_size(a); i++) {
-        struct slice url = slice_str(json_string_value(json_array_get(a, i)));
         bool found = false;
         for (size_t k = 0; k < json_array_size(b) && !found; k++)
-            found = slice_ieq(url, slice_str(json_string_value(json_array_get(b, k))));
+            found = slice_ieq(json_slice_at(a, i), json_slice_at(b, k));
         n += found;
     }
     return n;
@@ -60,7 +59,7 @@ static void sibling_consider(struct planner *p, struct slice domain, const json_
 static json_t *config_load(const struct planner *p, struct slice domain)
 {
     struct slice stored = attribute_value(p->view, owner_domain(domain), ATTRIBUTE_LDAP);
-    return stored.n ? json_loadb((const char *)stored.p, stored.n, 0, NULL) : NULL;
+    return json_parse(stored, 0);
 }
 
 struct scan {
@@ -72,10 +71,9 @@ static bool domain_scan(void *arg, struct attribute_owner owner)
 {
     const struct scan *scan = arg;
     struct planner *p = scan->planner;
-    json_t *theirs = slice_eq(owner.name, slice_str(p->options->domain)) ? NULL : config_load(p, owner.name);
+    json_auto_t *theirs = slice_eq(owner.name, slice_str(p->options->domain)) ? NULL : config_load(p, owner.name);
     if (theirs)
         sibling_consider(p, owner.name, scan->ours, theirs);
-    json_decref(theirs);
     return true;
 }
 

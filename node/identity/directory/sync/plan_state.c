@@ -21,11 +21,10 @@ struct place *planner_place(struct planner *p, struct slice address)
 struct place *planner_target(struct planner *p, struct slice target)
 {
     struct place *place = hash_table_get(&p->places, target);
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     struct slice canonical;
     if (!place && store_address_form(&scratch, target, &canonical))
         place = hash_table_get(&p->places, store_address_primary(p->view, &scratch, canonical));
-    arena_close(&scratch);
     return place;
 }
 

@@ -55,8 +55,7 @@ static struct totals totals_get(struct directory_sync *d)
 {
     struct totals t = {0};
     pthread_mutex_lock(&d->lock);
-    LIST_EACH(it, next, &d->domains) {
-        const struct sync_domain *domain = container_of(it, struct sync_domain, item);
+    LIST_EACH_OF(const struct sync_domain, domain, &d->domains, item) {
         if (domain->interval_ms && age_ms(domain) > t.age_ms)
             t.age_ms = age_ms(domain);
         t.stale += is_stale(domain);
@@ -176,8 +175,7 @@ static json_t *status_answer(struct directory_sync *d, const json_t *question)
     json_t *notes = json_array();
     json_t *data = json_pack("{s:o, s:o}", "directories", rows, "notes", notes);
     size_t bytes = 0;
-    LIST_EACH(it, next, &d->domains) {
-        const struct sync_domain *domain = container_of(it, struct sync_domain, item);
+    LIST_EACH_OF(const struct sync_domain, domain, &d->domains, item) {
         if ((only && strcmp(domain->name, only) != 0) || (after && strcmp(domain->name, after) <= 0) ||
             (within && !json_object_get(within, domain->name)))
             continue;
@@ -253,8 +251,7 @@ static json_t *result_answer(const struct sync_job *job)
 /* *pending_r: the jobs that have not finished. */
 static struct sync_job *job_find(struct directory_sync *d, const json_t *question, size_t *pending_r)
 {
-    LIST_EACH(it, next, &d->jobs) {
-        struct sync_job *job = container_of(it, struct sync_job, item);
+    LIST_EACH_OF(struct sync_job, job, &d->jobs, item) {
         if (json_equal(json_object_get(job->request, "token"), json_object_get(question, "token")))
             return job;
         *pending_r += job->state != JOB_FINISHED;

@@ -1,6 +1,7 @@
 #include "node/identity/directory/sync/run.h"
 
 #include "base/escape.h"
+#include "base/json_string.h"
 #include "base/log.h"
 #include "node/core/cluster/writes.h"
 #include "node/identity/auth/password.h"
@@ -28,10 +29,7 @@ json_t *sync_text(const char *text)
 {
     struct buf escaped = {0};
     escape_text(slice_str(text), ESCAPE_LINE, &escaped);
-    buf_append_byte(&escaped, 0);
-    json_t *string = json_string((const char *)buf_slice(&escaped).p);
-    buf_close(&escaped);
-    return string;
+    return json_of_buf(&escaped);
 }
 
 /* ---- the store ---- */
@@ -220,7 +218,7 @@ static bool awaits_sweep(struct store_view *v, const struct change_write *writes
 /* One step of every change in the batch that has not ended. */
 static int batch_step(struct session *s, struct change_write *writes, size_t n, size_t step)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_view *v;
     int rc;
     for (unsigned polls = 0; (rc = view_open(s, &v)) == 0 && polls < SWEEP_POLLS_MAX && awaits_sweep(v, writes, n);
@@ -239,7 +237,6 @@ static int batch_step(struct session *s, struct change_write *writes, size_t n, 
         int status = writes[i].change && writes[i].step != SYNC_STEP_NONE ? step_end(s, &writes[i]) : 0;
         rc = status ? status : rc;
     }
-    arena_close(&arena);
     return rc;
 }
 
@@ -335,7 +332,7 @@ static void failure_record(struct session *s, bool failing)
     store_view_close(&v);
     if (!changes)
         return;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct proposal proposal;
     Merlion__Command command;
     attributes_command_add(&arena, attributes_command(&arena, &command), owner,
@@ -343,7 +340,6 @@ static void failure_record(struct session *s, bool failing)
     proposal_begin(&proposal, s->run->services->replication, &s->waiter, &command, 0);
     waiter_wait(&s->waiter);
     (void)proposal_end(&proposal, NULL); /* the next sync tries again */
-    arena_close(&arena);
 }
 
 /* What a failed sync still does. Its error stays that of the failure. */

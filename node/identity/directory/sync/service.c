@@ -25,11 +25,9 @@ void sync_scheduler_wake(struct directory_sync *d)
 
 struct sync_domain *sync_domain_find(struct directory_sync *d, const char *name)
 {
-    LIST_EACH(it, next, &d->domains) {
-        struct sync_domain *domain = container_of(it, struct sync_domain, item);
+    LIST_EACH_OF(struct sync_domain, domain, &d->domains, item)
         if (strcmp(domain->name, name) == 0)
             return domain;
-    }
     return NULL;
 }
 
@@ -72,11 +70,9 @@ static bool domain_scan(void *arg, struct attribute_owner owner)
 
 static void jobs_cancel(struct directory_sync *d, const char *domain)
 {
-    LIST_EACH(it, next, &d->jobs) {
-        struct sync_job *job = container_of(it, struct sync_job, item);
+    LIST_EACH_OF(struct sync_job, job, &d->jobs, item)
         if (job->state == JOB_RUNNING && !job->run.rows && strcmp(job->run.options.domain, domain) == 0)
             job->run.cancel.requested = true;
-    }
 }
 
 /* A changed configuration takes effect at once. */
@@ -85,12 +81,9 @@ static void domains_merge(struct directory_sync *d, struct list *found)
     struct hash_table known = {0};
     struct list merged;
     list_init(&merged);
-    LIST_EACH(it, next, &d->domains) {
-        struct sync_domain *old = container_of(it, struct sync_domain, item);
+    LIST_EACH_OF(struct sync_domain, old, &d->domains, item)
         hash_table_put(&known, slice_str(old->name), old);
-    }
-    LIST_EACH(it, next, found) {
-        struct sync_domain *new = container_of(it, struct sync_domain, item);
+    LIST_EACH_OF(struct sync_domain, new, found, item) {
         struct sync_domain *old = hash_table_get(&known, slice_str(new->name));
         if (old && old->config != new->config) {
             if (old->interval_ms == 0 && !old->succeeded) /* no sync was due so far */
@@ -265,8 +258,7 @@ static void job_reap(struct directory_sync *d, struct sync_job *job)
 static unsigned jobs_tend(struct directory_sync *d, bool leading)
 {
     unsigned running = 0;
-    LIST_EACH(it, next, &d->jobs) {
-        struct sync_job *job = container_of(it, struct sync_job, item);
+    LIST_EACH_OF(struct sync_job, job, &d->jobs, item) {
         if (job->state == JOB_RETURNED)
             job_reap(d, job);
         bool unwanted = job->asked_ms == 0 || clock_steady_ms() - job->asked_ms > RESULT_KEPT_MS;
@@ -282,11 +274,9 @@ static unsigned jobs_tend(struct directory_sync *d, bool leading)
 
 static bool is_running(struct directory_sync *d, const char *domain)
 {
-    LIST_EACH(it, next, &d->jobs) {
-        const struct sync_job *job = container_of(it, struct sync_job, item);
+    LIST_EACH_OF(const struct sync_job, job, &d->jobs, item)
         if ((job->state == JOB_RUNNING || job->state == JOB_RETURNED) && strcmp(job->run.options.domain, domain) == 0)
             return true;
-    }
     return false;
 }
 
@@ -294,20 +284,17 @@ static struct sync_domain *most_overdue(struct directory_sync *d)
 {
     struct sync_domain *best = NULL;
     int64_t now = clock_steady_ms();
-    LIST_EACH(it, next, &d->domains) {
-        struct sync_domain *domain = container_of(it, struct sync_domain, item);
+    LIST_EACH_OF(struct sync_domain, domain, &d->domains, item)
         if (domain->interval_ms && domain->due_ms <= now && (!best || domain->due_ms < best->due_ms) &&
             !is_running(d, domain->name))
             best = domain;
-    }
     return best;
 }
 
 /* Requested syncs go first. */
 static void jobs_start(struct directory_sync *d, unsigned running)
 {
-    LIST_EACH(it, next, &d->jobs) {
-        struct sync_job *job = container_of(it, struct sync_job, item);
+    LIST_EACH_OF(struct sync_job, job, &d->jobs, item) {
         if (job->state == JOB_QUEUED && running < THREADS_MAX && !is_running(d, job->run.options.domain)) {
             job_start(job, sync_domain_find(d, job->run.options.domain));
             running++;
@@ -321,8 +308,7 @@ static void jobs_start(struct directory_sync *d, unsigned running)
 
 static void failure_describe(struct directory_sync *d, struct err_detail *why_r)
 {
-    LIST_EACH(it, next, &d->domains) {
-        const struct sync_domain *domain = container_of(it, struct sync_domain, item);
+    LIST_EACH_OF(const struct sync_domain, domain, &d->domains, item) {
         if (domain->outcome == SYNC_FAILED) {
             err_set(why_r, 0, "the last sync of %s failed: %s", domain->name, domain->message);
             return;
@@ -381,6 +367,5 @@ void directory_sync_free(struct directory_sync **d)
         job_free(container_of(it, struct sync_job, item));
     domains_free(&(*d)->domains);
     pthread_mutex_destroy(&(*d)->lock);
-    mem_free(*d);
-    *d = NULL;
+    mem_free(PTR_TAKE(*d));
 }

@@ -122,14 +122,12 @@ static struct bytes *record_read(struct cold_index *x, const struct body_hash *h
 /* NULL: the state has no such message. */
 static struct bytes *summary_read(struct cold_index *x, const struct body_hash *hash, struct store_content *content_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice summary;
     if (store_view_open(x->services->store, &v))
         return NULL;
     bool found = store_content_get(v, hash, content_r) == 0 && store_summary(v, content_r->email_id, &summary) == 0;
-    struct bytes *copy = found ? bytes_copy(summary) : NULL;
-    store_view_close(&v);
-    return copy;
+    return found ? bytes_copy(summary) : NULL;
 }
 
 /* e_r may be NULL. */
@@ -205,13 +203,12 @@ void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct s
 {
     if (header.n == 0 || header.n > COLD_HEADER_MAX || preview.n > COLD_PREVIEW_MAX || cold_index_has(x, hash))
         return;
-    struct buf entry = {0};
+    AUTO_BUF entry = {};
     bool is_small = !record_exists(x, hash, SMALL_ENTRY);
     struct bytes *summary = is_small ? summary_read(x, hash, &(struct store_content){0}) : NULL;
     cold_entry_encode(header, preview, bytes_slice(summary), &entry);
     record_write(x, hash, bytes_slice(summary).n > 0 ? SMALL_ENTRY : ENTRY, buf_slice(&entry));
     bytes_unref(&summary);
-    buf_close(&entry);
 }
 
 static void queue_wait(struct cold_index *x, size_t queued_max)
@@ -277,17 +274,14 @@ static int job_read(void *arg, uint64_t at, uint64_t count, struct slice *bytes_
 /* NULL after a failure, so that readers use the body. */
 static struct bytes *preview_compute(struct message *m)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     struct parser_job job = {.kind = PARSE_PREVIEW,
                              .arguments = bytes_slice(m->summary),
                              .hash = m->content.hash,
                              .size = m->content.size,
                              .read = job_read,
                              .arg = m};
-    struct bytes *preview =
-        parsers_run(m->index->services->parsers, &job, &value) ? NULL : bytes_copy(buf_slice(&value));
-    buf_close(&value);
-    return preview;
+    return parsers_run(m->index->services->parsers, &job, &value) ? NULL : bytes_copy(buf_slice(&value));
 }
 
 void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct slice front)
@@ -318,7 +312,7 @@ static bool is_replaced(struct cold_index *x, const struct body_hash *hash, enum
 static bool is_live(void *arg, const struct body_hash *key)
 {
     struct cold_index *x = arg;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content c;
     bool live = false;
     if (store_view_open(x->services->store, &v))
@@ -327,7 +321,6 @@ static bool is_live(void *arg, const struct body_hash *key)
         struct body_hash hash = key_of(key, kind);
         live = store_content_get(v, &hash, &c) == 0 && c.pack && !is_replaced(x, &hash, kind);
     }
-    store_view_close(&v);
     return live;
 }
 
@@ -439,8 +432,7 @@ struct cold_index *cold_index_open(struct services *s, const char *data, uint64_
 
 void cold_index_close(struct cold_index **xp)
 {
-    struct cold_index *x = *xp;
-    *xp = NULL;
+    struct cold_index *x = PTR_TAKE(*xp);
     if (!x)
         return;
     queue_wait(x, 0);

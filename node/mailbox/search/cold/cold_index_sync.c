@@ -252,6 +252,5 @@ void cold_index_sync_free(struct cold_index_sync **y)
 {
     if (*y)
         question_close(&(*y)->question);
-    mem_free(*y);
-    *y = NULL;
+    mem_free(PTR_TAKE(*y));
 }

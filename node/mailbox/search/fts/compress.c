@@ -68,19 +68,17 @@ void fts_decompress_after(struct fts *f, struct slice in, struct buf *out)
 
 void fts_compressed_get(struct fts *f, int64_t id, struct buf *out)
 {
-    struct buf compressed = {0};
+    AUTO_BUF compressed = {};
 
     fts_blob_get(f, id, &compressed);
     if (buf_len(&compressed) > 0)
         fts_decompress(f, buf_slice(&compressed), out);
-    buf_close(&compressed);
 }
 
 void fts_compressed_put(struct fts *f, int64_t id, struct slice data)
 {
-    struct buf compressed = {0};
+    AUTO_BUF compressed = {};
 
     fts_compress(f, data, &compressed);
     fts_blob_put(f, id, buf_slice(&compressed));
-    buf_close(&compressed);
 }

@@ -284,8 +284,7 @@ int fts_open(const char *path, enum fts_mode mode, struct fts **fts_r)
 
 void fts_close(struct fts **p)
 {
-    struct fts *f = *p;
-    *p = NULL;
+    struct fts *f = PTR_TAKE(*p);
     if (!f)
         return;
     for (unsigned i = 0; i < FTS_STATEMENTS_MAX; i++)

@@ -117,7 +117,7 @@ static void rows_probe(struct fts *f, const struct shard *s, const struct buf *o
 {
     size_t width = buf_len(owners) / GROUP_OWNER_BYTES;
     uint8_t *columns = memset(mem_alloc(width), 0xff, width), any = 1;
-    struct buf chunks = {0};
+    AUTO_BUF chunks = {};
 
     for (unsigned i = 0; i < p->n && any; i++) {
         const uint8_t *row = fts_chunks_get(f, shard_blob(s, BLOB_MATRIX), p->bits[i] * width, width, &chunks).p;
@@ -128,7 +128,6 @@ static void rows_probe(struct fts *f, const struct shard *s, const struct buf *o
     for (size_t i = 0; any && i < 8 * width; i++)
         if (columns[i / 8] >> i % 8 & 1 && owner_of(owners, i) != NO_OWNER)
             slot_set_add(set, owner_of(owners, i));
-    buf_close(&chunks);
     mem_free(columns);
 }
 

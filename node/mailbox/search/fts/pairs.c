@@ -116,7 +116,7 @@ static unsigned groups_with(struct fts *f, const struct shard *s, size_t unit, u
 
 void pairs_filter(struct fts *f, const struct shard *s, const struct fts_pattern *p, struct slot_set *set)
 {
-    struct buf chunk = {0};
+    AUTO_BUF chunk = {};
 
     for (size_t unit = 0; unit * UNIT_SLOTS < s->inverted; unit++) {
         uint64_t *words = set->words + unit * UNIT_SLOTS / 64;
@@ -128,5 +128,4 @@ void pairs_filter(struct fts *f, const struct shard *s, const struct fts_pattern
         for (unsigned g = 0; g < UNIT_SLOTS / GROUP_SLOTS; g++)
             words[g / 2] &= groups >> g & 1 ? UINT64_MAX : ~((uint64_t)UINT32_MAX << g % 2 * GROUP_SLOTS);
     }
-    buf_close(&chunk);
 }

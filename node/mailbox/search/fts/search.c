@@ -62,8 +62,7 @@ size_t fts_search_bytes(const struct fts_search *s)
 
 void fts_search_free(struct fts_search **p)
 {
-    struct fts_search *s = *p;
-    *p = NULL;
+    struct fts_search *s = PTR_TAKE(*p);
     if (!s)
         return;
     arena_close(&s->arena);

@@ -35,14 +35,12 @@ static uint64_t libraries_mark(void)
 /* What the program is, not when it was installed: a script may be another one tomorrow. */
 static uint64_t program_mark(const char *program)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     ssize_t n = file_read_start(AT_FDCWD, program, buf_reserve(&b, PROGRAM_MAX), PROGRAM_MAX);
     buf_commit(&b, n > 0 ? (size_t)n : 0);
     buf_append_str(&b, program);
     buf_put_u64(&b, libraries_mark());
-    uint64_t mark = checksum64(buf_slice(&b));
-    buf_close(&b);
-    return mark;
+    return checksum64(buf_slice(&b));
 }
 
 /* An upgrade changes the packaged program, but must neither discard the text nor read the bucket for it. After the operator has
@@ -67,8 +65,7 @@ struct attached *attached_open(const char *dir, const char *program)
 
 void attached_close(struct attached **a)
 {
-    mem_free(*a);
-    *a = NULL;
+    mem_free(PTR_TAKE(*a));
 }
 
 uint64_t attached_mark(const struct attached *a)
@@ -153,7 +150,7 @@ static int file_write(const struct attached *a, const char *path, struct slice o
 
 int attached_add(const struct attached *a, const struct body_hash *hash, struct slice text)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     char path[PATH_ROOM];
     buf_put_u64(&b, a->mark);
     buf_put_u64(&b, 0);
@@ -161,9 +158,7 @@ int attached_add(const struct attached *a, const struct body_hash *hash, struct 
     buf_append_slice(&b, text);
     put_le64(b.base + b.start + AT_SUM, checksum64(slice_from(buf_slice(&b), AT_BITS)));
     path_of(a, hash, path);
-    int r = file_write(a, path, buf_slice(&b));
-    buf_close(&b);
-    return r;
+    return file_write(a, path, buf_slice(&b));
 }
 
 bool attached_any(const struct attached *a)
@@ -192,14 +187,12 @@ static uint64_t position_read(const struct attached *a, const char *name)
 
 static int progress_write(const struct attached *a, const char *name, uint64_t email_id, struct slice hashes)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     char path[PATH_ROOM];
     buf_put_u64(&b, a->mark);
     buf_put_u64(&b, email_id);
     buf_put_bytes(&b, hashes);
-    int r = file_write(a, path_in(a, name, path), buf_slice(&b));
-    buf_close(&b);
-    return r;
+    return file_write(a, path_in(a, name, path), buf_slice(&b));
 }
 
 uint64_t attached_done(const struct attached *a)

@@ -1,7 +1,6 @@
 #include "node/mailbox/search/texts/convert.h"
 
 #include "base/clock.h"
-#include "base/mem.h"
 #include "node/core/sandbox/sandbox.h"
 
 #include <errno.h>

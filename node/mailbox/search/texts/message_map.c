@@ -88,7 +88,7 @@ static bool entry_take(struct slice *in, struct map_entry *e)
 
 void message_map_encode(const struct message_map *m, struct buf *out)
 {
-    struct buf entries = {0};
+    AUTO_BUF entries = {};
     buf_put_u8(out, VERSION);
     buf_put_u64(out, (uint64_t)m->head.created_ms);
     buf_put_u64(out, m->head.converter);
@@ -103,7 +103,6 @@ void message_map_encode(const struct message_map *m, struct buf *out)
         entries_encode(m, &m->mailboxes[i], &entries);
     }
     buf_append_slice(out, buf_slice(&entries));
-    buf_close(&entries);
 }
 
 /* Leaves the entries in *in. */

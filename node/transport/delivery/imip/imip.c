@@ -126,7 +126,7 @@ static void message_read(struct compute_job *work)
 {
     struct imip *m = container_of(work, struct imip, work);
     struct buf header = {0}, encoded = {0};
-    struct arena tree = {0};
+    AUTO_ARENA tree = {};
     struct ical_object object;
     range_read(m, 0, m->header_n, &header);
     smtp_header_address_each(buf_slice(&header), "From", author_take, m);
@@ -143,7 +143,6 @@ static void message_read(struct compute_job *work)
         m->job.uid = arena_copy(&m->arena, object.uid);
         m->is_reply = itip_method_of(object.top) == ITIP_REPLY;
     }
-    arena_close(&tree);
 }
 
 static void ended(struct task *t)
@@ -248,7 +247,7 @@ static void accounts_list(struct imip *m, struct store_view *v, const Merlion__C
 void imip_pack(struct imip *m, struct arena *a, Merlion__Command *command)
 {
     struct store_view *v;
-    struct buf accounts = {0};
+    AUTO_BUF accounts = {};
     if (m->job.after.n == 0 ||
         merlion__command__get_packed_size(command) + m->job.after.n + COMMAND_RESERVE > COMMAND_MAX ||
         store_view_open(m->worker->services->store, &v) != 0)
@@ -264,7 +263,6 @@ void imip_pack(struct imip *m, struct arena *a, Merlion__Command *command)
         command->schedule->add = (ProtobufCBinaryData){packed.n, (uint8_t *)packed.p};
         m->has_job = true;
     }
-    buf_close(&accounts);
 }
 
 bool imip_apply(struct imip *m, void (*done)(void *arg))
@@ -281,6 +279,5 @@ void imip_free(struct imip **m)
 {
     if (*m)
         arena_close(&(*m)->arena);
-    mem_free(*m);
-    *m = NULL;
+    mem_free(PTR_TAKE(*m));
 }

@@ -41,8 +41,7 @@ struct sieve_service *sieve_service_new(size_t cache_bytes_max, struct metrics *
 
 void sieve_service_free(struct sieve_service **sp)
 {
-    struct sieve_service *s = *sp;
-    *sp = NULL;
+    struct sieve_service *s = PTR_TAKE(*sp);
     if (s)
         lru_close(&s->cache);
     mem_free(s);
@@ -52,7 +51,7 @@ void sieve_service_free(struct sieve_service **sp)
 
 bool sieve_delivery_wanted(struct store *store, const struct write *w, uint64_t *index_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     *index_r = 0;
     if (!w->envelope || w->account_n == 0)
         return false;
@@ -67,7 +66,6 @@ bool sieve_delivery_wanted(struct store *store, const struct write *w, uint64_t 
     for (const struct delivery_target *t = w->envelope->targets; t < w->envelope->targets + w->account_n; t++)
         wanted |= t->needs_original || t->impostor.edits_header || t->dropped;
     *index_r = store_view_index(v);
-    store_view_close(&v);
     return wanted;
 }
 
@@ -89,8 +87,7 @@ struct sieve_delivery *sieve_delivery_new(const struct sieve_delivery_config *c)
 
 void sieve_delivery_free(struct sieve_delivery **dp)
 {
-    struct sieve_delivery *d = *dp;
-    *dp = NULL;
+    struct sieve_delivery *d = PTR_TAKE(*dp);
     if (!d)
         return;
     plan_clear(d);

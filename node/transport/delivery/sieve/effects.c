@@ -5,6 +5,7 @@
 #include "node/transport/senders/impostor.h"
 #include "protocol/backend_delivery.h"
 #include "protocol/sieve/compose.h"
+#include "store/binary.h"
 #include "store/safe_defaults.h"
 
 enum { REJECTION_MAX = 300 };
@@ -13,8 +14,7 @@ enum { REJECTION_MAX = 300 };
 static void effects_reserve(struct sieve_delivery *d, struct visit *v, size_t count)
 {
     if (!v->effects) {
-        v->effects = arena_alloc(&d->arena, sizeof *v->effects);
-        merlion__sieve_effects__init(v->effects);
+        v->effects = PROTO_NEW(&d->arena, SieveEffects, sieve_effects);
         v->effects->account = v->account;
     }
     Merlion__SieveEffects *e = v->effects;
@@ -71,8 +71,7 @@ static void error_add(struct sieve_delivery *d, struct visit *v, struct slice te
 
 static Merlion__SieveStore *store_add(struct sieve_delivery *d, struct visit *v, struct visit_action *action)
 {
-    Merlion__SieveStore *s = arena_alloc(&d->arena, sizeof *s);
-    merlion__sieve_store__init(s);
+    Merlion__SieveStore *s = PROTO_NEW(&d->arena, SieveStore, sieve_store);
     action->store = (int)v->effects->n_stores;
     v->effects->stores[v->effects->n_stores++] = s;
     return s;
@@ -114,8 +113,7 @@ void effects_body_set(struct sieve_delivery *d, struct visit *v, const struct pl
     }
     Merlion__SieveEffects *e = v->effects;
     if (!e->fallback) {
-        e->fallback = arena_alloc(&d->arena, sizeof *e->fallback);
-        merlion__sieve_store__init(e->fallback);
+        e->fallback = PROTO_NEW(&d->arena, SieveStore, sieve_store);
     }
     for (size_t i = 0; i <= e->n_stores; i++) {
         Merlion__SieveStore *s = i < e->n_stores ? e->stores[i] : e->fallback;
@@ -244,8 +242,7 @@ static void fallback_make(struct sieve_delivery *d, struct visit *v, const struc
     if (!r->read_recipient && !has_kind(r, SIEVE_FILEINTO) && !has_kind(r, SIEVE_REDIRECT) &&
         !has_kind(r, SIEVE_DUPLICATE))
         return;
-    Merlion__SieveStore *s = v->effects->fallback = arena_alloc(&d->arena, sizeof *s);
-    merlion__sieve_store__init(s);
+    Merlion__SieveStore *s = v->effects->fallback = PROTO_NEW(&d->arena, SieveStore, sieve_store);
     s->body = r->fallback.edits ? plan_body_edited(d, v, r->fallback.edits)->number : 0;
     flags_set(&d->arena, s, r->fallback.flags);
 }
@@ -255,8 +252,7 @@ static void fallback_make(struct sieve_delivery *d, struct visit *v, const struc
 Merlion__SieveKey *effects_key(struct arena *a, const uint8_t key[SIEVE_HASH_SIZE], uint32_t seconds)
 {
     _Static_assert((size_t)SIEVE_HASH_SIZE == SIEVE_KEY_SIZE, "the store keeps the interpreter's keys as they are");
-    Merlion__SieveKey *k = arena_alloc(a, sizeof *k);
-    merlion__sieve_key__init(k);
+    Merlion__SieveKey *k = PROTO_NEW(a, SieveKey, sieve_key);
     k->key = (ProtobufCBinaryData){SIEVE_KEY_SIZE, arena_alloc(a, SIEVE_KEY_SIZE)};
     memcpy(k->key.data, key, SIEVE_KEY_SIZE);
     k->seconds = seconds;

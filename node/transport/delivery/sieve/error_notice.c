@@ -5,7 +5,6 @@
 
 #include "base/hash.h"
 #include "node/transport/outbound/from_domain.h"
-#include "protocol/backend_delivery.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/idn.h"
 #include "protocol/smtp/trace.h"

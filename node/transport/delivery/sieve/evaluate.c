@@ -34,7 +34,7 @@ static bool must_yield(const struct sieve_delivery *d)
 static int mailbox_exists(void *arg, struct slice name, struct slice attribute)
 {
     struct sieve_delivery *d = arg;
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     enum special_use use = mailbox_use_parse(attribute), found;
     bool exists;
     if (must_yield(d))
@@ -44,7 +44,6 @@ static int mailbox_exists(void *arg, struct slice name, struct slice attribute)
     else
         exists = mailbox_accepts(d->store, mailbox_name_normalize(&scratch, name), &found) &&
                  (attribute.n == 0 || (use != USE_NONE && use == found));
-    arena_close(&scratch);
     return exists;
 }
 

@@ -30,23 +30,20 @@ struct slice mailbox_with_use(struct store_view *v, struct arena *a, uint64_t ac
 
 bool mailbox_accepts(struct store_view *v, struct slice name, enum special_use *use_r)
 {
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     struct store_mailbox m;
     bool accepts = name.n > 0 && store_visible_find(v, &scratch, name, &m) == 0 && m.selectable &&
                    (m.rights & (STORE_RIGHT_INSERT | STORE_RIGHT_POST));
     *use_r = accepts ? (enum special_use)m.use : USE_NONE;
-    arena_close(&scratch);
     return accepts;
 }
 
 bool sieve_mailbox_accepts(struct store_view *v, uint64_t account, struct slice name)
 {
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     enum special_use use;
     store_view_as(v, account);
-    bool accepts = mailbox_accepts(v, mailbox_name_normalize(&scratch, name), &use);
-    arena_close(&scratch);
-    return accepts;
+    return mailbox_accepts(v, mailbox_name_normalize(&scratch, name), &use);
 }
 
 struct annotation_search {
@@ -82,12 +79,11 @@ bool mailbox_annotation(struct store_view *v, uint64_t account, struct slice nam
     const uint32_t any = /* RFC 5464 3.3 */
         STORE_RIGHT_READ | STORE_RIGHT_SEEN | STORE_RIGHT_WRITE | STORE_RIGHT_INSERT | STORE_RIGHT_POST;
     struct annotation_search search = {entry, value, false};
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     struct store_mailbox m;
     name = mailbox_name_normalize(&scratch, name);
     if (name.n > 0 && store_visible_find(v, &scratch, name, &m) == 0 && (m.rights & STORE_RIGHT_LOOKUP) &&
         (m.rights & any))
         annotation_find(v, &m, m.account == account, &search);
-    arena_close(&scratch);
     return search.found;
 }

@@ -23,8 +23,7 @@ static void event_add(struct report *r, const struct visit *v, struct notes_siev
 static void line_add(struct report *r, const struct visit *v, struct slice subject, const char *outcome,
                      const char *detail)
 {
-    buf_clear(&r->line);
-    buf_append_slice(&r->line, subject);
+    buf_set(&r->line, subject);
     if (outcome) {
         buf_append_str(&r->line, ": ");
         buf_append_str(&r->line, outcome);

@@ -331,14 +331,13 @@ static bool is_altered(struct sieve_delivery *d, const struct visit *v, const st
         first = first->parent;
     if (!a->edits && v->body == first->body)
         return false;
-    struct buf edited = {0};
+    AUTO_BUF edited = {};
     struct sender_verdict verdict = {.result = VERDICT_LOCAL};
     if (a->edits)
         sieve_view_header_write(d->evaluation.view, a->edits, &edited);
     struct slice header = a->edits ? buf_slice(&edited) : sieve_message_header(v->body->blob.message);
     verdict_header_edited(&verdict, sieve_message_header(first->body->blob.message), header);
     author_domain_read(header, author_r);
-    buf_close(&edited);
     return verdict.result != VERDICT_LOCAL;
 }
 

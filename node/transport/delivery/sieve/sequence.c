@@ -86,7 +86,7 @@ static int compile(struct lru *cache, struct store_view *v, enum sieve_position 
 {
     struct store_vacation vacation;
     struct store_forward forward;
-    struct buf generated = {0};
+    AUTO_BUF generated = {};
     struct slice text = {0};
     int rc;
     *error_r = (struct sieve_error){.text = "the script cannot be read"};
@@ -105,7 +105,6 @@ static int compile(struct lru *cache, struct store_view *v, enum sieve_position 
         rc = sieve_compile(buf_len(&generated) ? buf_slice(&generated) : text, script_r, error_r);
     if (rc == 0)
         sieve_cache_put(cache, version, *script_r);
-    buf_close(&generated);
     return rc;
 }
 

@@ -41,7 +41,7 @@ static bool author_take(void *arg, const struct mime_address *a)
 static void header_look(struct run *r)
 {
     struct header_field f;
-    struct buf line = {0};
+    AUTO_BUF line = {};
     unsigned fields = 0;
     for (size_t at = 0; header_next(r->check->header, &at, &f);) {
         r->list =
@@ -54,7 +54,6 @@ static void header_look(struct run *r)
         if (!r->authors_unclear)
             r->author_bare |= mime_address_has_bare(buf_slice(&line));
     }
-    buf_close(&line);
 }
 
 void walk_answer(struct dmarc_walk *w, const struct dns_answer *a)

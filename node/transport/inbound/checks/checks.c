@@ -149,18 +149,15 @@ void checks_submit(struct checks *c, struct check *k)
 
 static void cut_older(struct checks *c, int64_t step_ms)
 {
-    LIST_EACH(it, next, &c->runs) {
-        struct run *r = container_of(it, struct run, link);
+    LIST_EACH_OF(struct run, r, &c->runs, link)
         if (r->step_ms <= step_ms && !r->late)
             run_cut(r);
-    }
 }
 
 /* An answer that comes later is in the cache for the client's next message. */
 static void reverse_cut_older(struct checks *c, int64_t begun_ms)
 {
-    LIST_EACH(it, next, &c->runs) {
-        struct run *r = container_of(it, struct run, link);
+    LIST_EACH_OF(struct run, r, &c->runs, link) {
         struct ask *q = &r->asks[REVERSE_ASK];
         if (r->begun_ms <= begun_ms && q->lookup.pending) {
             dns_cancel(&q->lookup);
@@ -211,8 +208,7 @@ static void stop(struct task *t)
 
 void checks_free(struct checks **cp)
 {
-    struct checks *c = *cp;
-    *cp = NULL;
+    struct checks *c = PTR_TAKE(*cp);
     if (!c)
         return;
     c->stop.run = stop;
@@ -335,8 +331,7 @@ int checks_start(struct services *s, const struct checks_config *config, struct 
         mem_free(c);
         return rc;
     }
-    uv_timer_init(&c->loop.uv, &c->tick);
-    c->tick.data = c;
+    loop_timer_init(&c->loop.uv, &c->tick, c);
     c->keys = keyring_new();
     c->dmarc_tally = dmarc_tally_new();
     c->filter = config->filter ? filter_new(&c->loop, config->filter, hint, m) : NULL;

@@ -14,8 +14,7 @@ static struct run *run_of(const struct check *k)
 static void piece_came(struct task *t)
 {
     struct check *k = container_of(t, struct check, piece);
-    struct bytes *octets = k->octets;
-    k->octets = NULL;
+    struct bytes *octets = PTR_TAKE(k->octets);
     if (k->user && octets)
         sum_hasher_feed(&run_of(k)->seen, bytes_slice(octets));
     if (k->milter)

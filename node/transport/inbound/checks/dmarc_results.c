@@ -7,12 +7,10 @@
 
 bool checks_dmarc_reports_enabled(struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v))
         return false;
-    bool enabled = setting_equals(v, SETTING_CHECK_DMARC_REPORTS, "yes");
-    store_view_close(&v);
-    return enabled;
+    return setting_equals(v, SETTING_CHECK_DMARC_REPORTS, "yes");
 }
 
 struct dmarc_tally *checks_dmarc_tally(struct checks *c)
@@ -38,12 +36,10 @@ static bool is_trusted(const struct run *r)
     const struct check *k = r->check;
     const struct sender_identity sender = {
         .client = k->client, .envelope = k->sender, .envelope_authenticated = k->sender_authenticated, .forged = true};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(r->all->services->store, &v) != 0)
         return false;
-    bool trusted = sender_is_allowed_by_any(v, &sender, k->recipients, k->recipient_n);
-    store_view_close(&v);
-    return trusted;
+    return sender_is_allowed_by_any(v, &sender, k->recipients, k->recipient_n);
 }
 
 static void disposition_set(const struct run *r, enum check_verdict applied, struct dmarc_evaluation *e)
@@ -76,7 +72,7 @@ void dmarc_result_count(const struct run *r, enum check_verdict applied)
     if ((r->dmarc != DMARC_PASS && r->dmarc != DMARC_FAIL) || !r->policy->wants_reports ||
         r->check->verdict == CHECK_DEFER || !checks_dmarc_reports_enabled(r->all->services) || is_report(r))
         return;
-    struct buf row = {0};
+    AUTO_BUF row = {};
     struct dmarc_evaluation e = {.policy_domain = r->policy_of,
                                  .source = r->check->client,
                                  .header_from = r->walk.domain,
@@ -93,5 +89,4 @@ void dmarc_result_count(const struct run *r, enum check_verdict applied)
     disposition_set(r, applied, &e);
     dmarc_row_write(&e, &row);
     dmarc_tally_add(r->all->dmarc_tally, buf_slice(&row));
-    buf_close(&row);
 }

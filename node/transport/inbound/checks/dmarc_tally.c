@@ -48,8 +48,7 @@ static void bucket_drop_first(struct dmarc_tally *t, struct bucket *b)
 
 void dmarc_tally_free(struct dmarc_tally **tp)
 {
-    struct dmarc_tally *t = *tp;
-    *tp = NULL;
+    struct dmarc_tally *t = PTR_TAKE(*tp);
     if (!t)
         return;
     for (struct bucket *b = t->buckets; b < t->buckets + BUCKETS; b++)

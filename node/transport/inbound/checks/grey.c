@@ -13,25 +13,22 @@
 
 static uint64_t wait_s(struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!s->greys || store_view_open(s->store, &v))
         return 0;
-    uint64_t wait = setting_number(v, SETTING_CHECK_GREYLIST, CHECK_GREYLIST_MAX_S);
-    store_view_close(&v);
-    return wait;
+    return setting_number(v, SETTING_CHECK_GREYLIST, CHECK_GREYLIST_MAX_S);
 }
 
 /* Of /24 in IPv4 and /64 in IPv6, and MAIL FROM. */
 static void name_make(const struct check *k, uint8_t name[KNOWN_NAME_N])
 {
     struct inside_address a = {{0}};
-    struct buf all = {0};
+    AUTO_BUF all = {};
     inside_parse(k->client, &a);
     buf_append(&all, a.b, strchr(k->client, ':') ? 8 : 15);
     buf_append_str(&all, k->sender);
     struct body_hash h = body_hash_of(buf_slice(&all));
     memcpy(name, h.b, KNOWN_NAME_N);
-    buf_close(&all);
 }
 
 bool grey_defers(struct run *r)

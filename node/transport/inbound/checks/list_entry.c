@@ -145,19 +145,13 @@ void list_entry_redact(const struct list_entry *e, struct slice text, struct buf
 
 static bool name_is_valid(struct slice name)
 {
-    for (size_t i = 0; i < name.n; i++)
-        if (!isalnum(name.p[i]) && name.p[i] != '-' && name.p[i] != '_' && name.p[i] != '.')
-            return false;
-    return name.n > 0 && name.n < LIST_ZONE_MAX && name.p[0] != '.';
+    return name.n > 0 && name.n < LIST_ZONE_MAX && name.p[0] != '.' && slice_is_alnum(name, "-_.");
 }
 
 /* A comma separates entries, so the second code in "zone=127.0.0.2,127.0.0.3" would otherwise be taken for a zone. */
 static bool is_numeric(struct slice zone)
 {
-    for (size_t i = 0; i < zone.n; i++)
-        if (!isdigit(zone.p[i]) && zone.p[i] != '.')
-            return false;
-    return true;
+    return slice_span(zone, ASCII_DIGITS ".") == zone.n;
 }
 
 static bool action_parse(struct slice text, enum check_verdict *verdict_r)

@@ -76,8 +76,7 @@ static void words_got(struct ask *q, const struct dns_answer *a)
     struct buf text = {0};
     g->listed = true;
     list_entry_redact(&g->entry, slice_str(a->result == DNS_FOUND && a->n ? a->texts : ""), &text);
-    buf_append_byte(&text, 0);
-    snprintf(g->words, sizeof g->words, "%s", (const char *)buf_slice(&text).p);
+    snprintf(g->words, sizeof g->words, "%s", buf_terminate(&text));
     buf_close(&text);
     run_part_end(r);
 }
@@ -169,13 +168,11 @@ void lists_begin(struct run *r)
 /* Of the lists that the setting names now. */
 bool lists_are_silent(const struct checks *c)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!atomic_load(&c->lists_silent) || store_view_open(c->services->store, &v))
         return false;
     struct slice list = setting_value(v, SETTING_CHECK_LISTS);
-    bool same = list.n && checksum64(list) == atomic_load(&c->lists_mark);
-    store_view_close(&v);
-    return same;
+    return list.n && checksum64(list) == atomic_load(&c->lists_mark);
 }
 
 /* ---- what follows ---- */

@@ -105,8 +105,7 @@ static bool changes_take(struct run *r)
     if (r->new_body) {
         header_terminate(&r->header);
         new_body_free(&k->new_body);
-        k->new_body = r->new_body;
-        r->new_body = NULL;
+        k->new_body = PTR_TAKE(r->new_body);
     }
     buf_close(&k->changed);
     k->changed = r->header;

@@ -71,6 +71,5 @@ void new_body_free(struct new_body **b)
         mem_free((*b)->pieces[i]);
     mem_free((*b)->pieces);
     budget_leave((*b)->budget, &(*b)->claim);
-    mem_free(*b);
-    *b = NULL;
+    mem_free(PTR_TAKE(*b));
 }

@@ -1,7 +1,5 @@
 #include "node/transport/inbound/checks/offenders.h"
 
-#include <stdbool.h>
-
 static const int64_t hour_ms = 3600 * 1000;
 
 /* His place, or that of whoever began first. */

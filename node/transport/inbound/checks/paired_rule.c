@@ -29,7 +29,7 @@ static void rule_write(struct store_view *v, struct slice domain, struct buf *ou
 /* Like the check of a local domain, it needs no read barrier. */
 static int rule_serve(struct pair_request *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int rc = store_view_open(r->services->store, &v);
     if (rc)
         return rc;
@@ -37,7 +37,6 @@ static int rule_serve(struct pair_request *r)
         rule_write(v, r->payload, &r->reply);
     else
         rc = ERR_STALE;
-    store_view_close(&v);
     return rc;
 }
 

@@ -38,7 +38,7 @@ void private_client_note(const char *address)
 
 void private_clients_report(struct services *s, struct conditions *out)
 {
-    struct buf list = {};
+    AUTO_BUF list = {};
     pthread_mutex_lock(&lock);
     for (const struct remembered *r = remembered; r < remembered + REMEMBERED_MAX; r++)
         if (r->until_ms > clock_steady_ms() && checks_wanted(s, r->address))
@@ -51,7 +51,6 @@ void private_clients_report(struct services *s, struct conditions *out)
                       "Add a printer or an application to relay.networks. "
                       "For a load balancer, turn on the PROXY protocol instead: proxy_protocol in maild.conf",
                       (int)buf_len(&list), (const char *)buf_slice(&list).p);
-    buf_close(&list);
 }
 
 bool trusted_networks_narrow(struct slice value, struct buf *out)

@@ -134,9 +134,7 @@ void report_refusal(const struct run *r, char out[CHECK_TEXT_MAX])
                "DMARC: the policy of %.80s rejects unauthenticated mail. Sign with DKIM for %.80s, or pass SPF with an "
                "envelope sender in that domain. Found: SPF %s for %.60s, %s",
                r->policy_of, r->author, spf_result_names[r->spf_result], spf_domain(r->spf), dkim);
-    struct slice fits = slice_first(buf_slice(&text), CHECK_TEXT_MAX - 1);
-    memcpy(out, fits.p, fits.n);
-    out[fits.n] = 0;
+    slice_copy(out, CHECK_TEXT_MAX, buf_slice(&text));
     buf_close(&text);
     for (char *p = out; *p; p++)
         if (*p < ' ' || *p > '~')

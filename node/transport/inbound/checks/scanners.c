@@ -31,13 +31,12 @@ bool scanners_are_required(struct services *s)
 
 bool scanner_is_required(const struct checks *c, unsigned milter)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!scanners_are_required(c->services))
         return false;
     if (store_view_open(c->services->store, &v))
         return true;
     const bool is_spam_filter = checks_is_spam_milter(v, slice_str(milter_breaker(c->milters[milter])->address));
-    store_view_close(&v);
     return !is_spam_filter;
 }
 
@@ -60,11 +59,10 @@ static void padding_next(struct milter_call *m)
         checks_piece(k, bytes_copy(slice_make(PATTERN, tail)));
         return;
     }
-    struct buf lines = {};
+    AUTO_BUF lines = {};
     while (buf_len(&lines) < m->left - tail && buf_len(&lines) < MILTER_DATA_MAX)
         buf_printf(&lines, "%0*d\r\n", (int)PADDING_LINE_BYTES - 2, 0);
     checks_piece(k, bytes_copy(slice_first(buf_slice(&lines), m->left - tail)));
-    buf_close(&lines);
 }
 
 /* A milter may put a space into each header field. */

@@ -60,46 +60,39 @@ bool setting_networks_have(struct slice list, const char *client)
 
 bool checks_lists_as_trusted(struct services *s, const char *address)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v))
         return false;
-    bool listed = networks_have(setting_value(v, SETTING_CHECK_TRUSTED), address, false);
-    store_view_close(&v);
-    return listed;
+    return networks_have(setting_value(v, SETTING_CHECK_TRUSTED), address, false);
 }
 
 struct slice checks_gateway_id(struct services *s, struct arena *a, struct slice address)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice word, id = {0};
     if (store_view_open(s->store, &v))
         return id;
     for (struct slice list = setting_value(v, SETTING_CHECK_GATEWAYS); id.n == 0 && setting_word_next(&list, &word);)
         if (networks_have(slice_first(word, slice_find(word, '=')), arena_str(a, address), false))
             id = arena_copy(a, slice_from(word, slice_find(word, '=') + 1));
-    store_view_close(&v);
     return id;
 }
 
 bool checks_wanted(struct services *s, const char *client)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v))
         return true;
-    bool wanted = !setting_equals(v, SETTING_CHECK_MAIL, "no") &&
-                  !setting_networks_have(setting_value(v, SETTING_CHECK_TRUSTED), client);
-    store_view_close(&v);
-    return wanted;
+    return !setting_equals(v, SETTING_CHECK_MAIL, "no") &&
+           !setting_networks_have(setting_value(v, SETTING_CHECK_TRUSTED), client);
 }
 
 static bool is_set(struct services *s, enum setting_id id, const char *value)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v))
         return false;
-    bool set = setting_equals(v, id, value);
-    store_view_close(&v);
-    return set;
+    return setting_equals(v, id, value);
 }
 
 bool checks_wanted_of_users(struct services *s)
@@ -133,7 +126,7 @@ static bool excepted(struct slice list, struct slice domain)
 
 enum dmarc_obeying setting_obeying(struct services *s, const char *author)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     enum dmarc_obeying o = OBEY_WISHES;
     if (store_view_open(s->store, &v))
         return OBEY_MARK;
@@ -142,7 +135,6 @@ enum dmarc_obeying setting_obeying(struct services *s, const char *author)
             o = (enum dmarc_obeying)i;
     if (excepted(setting_value(v, SETTING_CHECK_EXCEPT), slice_str(author)))
         o = OBEY_MARK;
-    store_view_close(&v);
     return o;
 }
 

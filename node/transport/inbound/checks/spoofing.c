@@ -140,7 +140,7 @@ static bool is_name_byte(uint8_t c)
 /* Where there is no clear address, a mail client shows the text. Any "@domain" in it may be taken for the author's. */
 static void text_judge(struct search *s, struct slice encoded)
 {
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
     text_decode_words(encoded, &decoded);
     struct slice rest = buf_slice(&decoded);
     while (slice_find(rest, '@') < rest.n) {
@@ -150,7 +150,6 @@ static void text_judge(struct search *s, struct slice encoded)
             n++;
         name_judge(s, slice_first(rest, n));
     }
-    buf_close(&decoded);
 }
 
 static bool address_judge(void *arg, const struct mime_address *a)

@@ -16,14 +16,13 @@ static const enum setting_id limits[] = {[TRAFFIC_CONNECTION] = SETTING_NETWORK_
 /* 0: no limit. */
 static uint64_t limit_of(struct services *s, const char *client, enum traffic what)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (client_is_private(client) || store_view_open(s->store, &v))
         return 0;
     uint64_t n = setting_number(v, limits[what], CHECK_TRAFFIC_MAX);
     if (setting_networks_have(setting_value(v, SETTING_CHECK_TRUSTED), client) ||
         setting_networks_have(setting_value(v, SETTING_NETWORK_EXCEPT), client))
         n = 0;
-    store_view_close(&v);
     return n;
 }
 

@@ -260,8 +260,7 @@ struct filter *filter_new(struct loop *loop, const char *address, const char *hi
     f->address = mem_strdup(address);
     f->breaker = (struct breaker){.address = f->address, .hint = hint};
     list_init(&f->calls);
-    uv_timer_init(&loop->uv, &f->tick);
-    f->tick.data = f;
+    loop_timer_init(&loop->uv, &f->tick, f);
     uv_timer_start(&f->tick, tick, TICK_MS, TICK_MS);
     if (m)
         metrics_open(f, m);
@@ -277,8 +276,7 @@ static void tick_closed(uv_handle_t *h)
 
 void filter_free(struct filter **fp)
 {
-    struct filter *f = *fp;
-    *fp = NULL;
+    struct filter *f = PTR_TAKE(*fp);
     if (!f)
         return;
     fetch_client_free(&f->http);

@@ -140,7 +140,7 @@ static size_t character_read(struct slice s, bool *valid_r)
 json_t *json_members_parse(const struct json_members *j, unsigned i)
 {
     struct slice rest = buf_slice(&j->members[i].text);
-    struct buf text = {0};
+    AUTO_BUF text = {};
 
     if (!rest.p)
         return NULL;
@@ -155,7 +155,5 @@ json_t *json_members_parse(const struct json_members *j, unsigned i)
             buf_append_byte(&text, '?');
         rest = slice_from(rest, n);
     }
-    json_t *value = json_loadb((const char *)buf_slice(&text).p, buf_len(&text), JSON_DECODE_ANY, NULL);
-    buf_close(&text);
-    return value;
+    return json_loadb((const char *)buf_slice(&text).p, buf_len(&text), JSON_DECODE_ANY, NULL);
 }

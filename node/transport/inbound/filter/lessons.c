@@ -29,8 +29,7 @@ void lessons_free(struct lessons **lp)
 {
     if (*lp)
         pthread_mutex_destroy(&(*lp)->lock);
-    mem_free(*lp);
-    *lp = NULL;
+    mem_free(PTR_TAKE(*lp));
 }
 
 /* ---- all under the lock ---- */

@@ -455,8 +455,7 @@ static void probe(struct milter *m)
     m->probing = true;
     m->breaker.wants_probe = false;
     m->probed_ms = clock_steady_ms();
-    buf_clear(&m->probe_header);
-    buf_append_str(&m->probe_header, MILTER_PROBE_HEADER);
+    buf_set(&m->probe_header, slice_str(MILTER_PROBE_HEADER));
     buf_append_str(&m->probe_header, has_pattern ? "MIME-Version: 1.0\r\nContent-Type: application/octet-stream\r\n"
                                                    "Content-Transfer-Encoding: base64\r\n\r\n"
                                                  : "\r\n");
@@ -483,8 +482,7 @@ static void tick(uv_timer_t *t)
 {
     struct milter *m = t->data;
     int64_t now = clock_steady_ms();
-    LIST_EACH(it, next, &m->calls) {
-        struct milter_call *c = container_of(it, struct milter_call, link);
+    LIST_EACH_OF(struct milter_call, c, &m->calls, link) {
         doubt(m, c, now);
         if (now >= c->until_ms || now - c->begun_ms >= MILTER_MOST_MS || (m->breaker.silent && !c->probe))
             call_end(c, ERR_TIMEOUT); /* nobody waits for one that is silent */
@@ -509,8 +507,7 @@ struct milter *milter_new(struct loop *loop, const char *address)
         (struct breaker){.address = m->address,
                          .hint = "mail is deferred, unless filter.spam_milters names this milter; see: mailctl status"};
     list_init(&m->calls);
-    uv_timer_init(&loop->uv, &m->tick);
-    m->tick.data = m;
+    loop_timer_init(&loop->uv, &m->tick, m);
     uv_timer_start(&m->tick, tick, TICK_MS, TICK_MS);
     return m;
 }
@@ -525,8 +522,7 @@ static void tick_closed(uv_handle_t *h)
 
 void milter_free(struct milter **mp)
 {
-    struct milter *m = *mp;
-    *mp = NULL;
+    struct milter *m = PTR_TAKE(*mp);
     if (m)
         uv_close((uv_handle_t *)&m->tick, tick_closed);
 }

@@ -67,12 +67,11 @@ static void answered(struct filter_call *c)
 
 static uint64_t cold_size(struct services *s, const struct body_hash *hash)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_content c;
     if (store_view_open(s->store, &v))
         return 0;
     bool cold = store_content_get(v, hash, &c) == 0 && c.pack;
-    store_view_close(&v);
     return cold ? c.size : 0;
 }
 
@@ -166,12 +165,10 @@ static void read_begin(struct teacher *t)
 
 static bool is_wanted(struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v))
         return true;
-    bool wanted = !setting_equals(v, SETTING_FILTER_LEARN, "no");
-    store_view_close(&v);
-    return wanted;
+    return !setting_equals(v, SETTING_FILTER_LEARN, "no");
 }
 
 static void go_on(struct teacher *t)
@@ -226,8 +223,7 @@ struct teacher *teacher_new(struct services *s, struct loop *loop, const char *c
                    "spam training from Junk is postponed; check that this is the address of rspamd's controller", NULL);
     t->lessons = lessons_new();
     t->nudge.run = nudged;
-    uv_timer_init(&loop->uv, &t->rest);
-    t->rest.data = t;
+    loop_timer_init(&loop->uv, &t->rest, t);
     t->learnt = metrics_counter(m, name, help, "outcome=\"learnt\"");
     t->refused = metrics_counter(m, name, help, "outcome=\"refused\"");
     t->dropped = metrics_counter(m, name, help, "outcome=\"dropped\"");
@@ -250,8 +246,7 @@ static void rest_closed(uv_handle_t *h)
 
 void teacher_free(struct teacher **tp)
 {
-    struct teacher *t = *tp;
-    *tp = NULL;
+    struct teacher *t = PTR_TAKE(*tp);
     if (!t)
         return;
     filter_free(&t->controller);
