@@ -81,7 +81,7 @@ static int gossip_run(struct background_job *job)
 
 static int access_record_run(struct background_job *job)
 {
-    access_log_flush(trace_access_log(job->services->trace));
+    access_log_flush(trace_access_log(job->services->trace), NULL, false);
     return 0;
 }
 

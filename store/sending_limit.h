@@ -7,7 +7,7 @@
 
 /* Attributes of an account. */
 #define USER_SENDING_LIMIT "limit.sending" /* "HOURLY DAILY BY_DOMAIN" */
-#define USER_SENT_TODAY "usage.today"      /* "DAY RECIPIENTS": set by the state machine, while there is a daily limit */
+#define USER_SENT_TODAY "usage.today" /* "DAY RECIPIENTS": set by the state machine, while there is a daily limit */
 
 constexpr uint64_t SENDING_LIMIT_MAX = 1000000000;
 

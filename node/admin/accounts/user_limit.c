@@ -33,7 +33,8 @@ json_t *user_limit_field_write(struct slice stored)
 
 const char *user_limit_field_objection(struct store_view *v, const struct store_account *, struct slice value)
 {
-    return value.n && store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS ? "run mailctl upgrade finalize first" : nullptr;
+    return value.n && store_view_format(v) < STORE_FORMAT_SAFE_DEFAULTS ? "run mailctl upgrade finalize first"
+                                                                        : nullptr;
 }
 
 static struct slice stored_limit(struct store_view *v, const struct admin_scope *user)
@@ -48,8 +49,8 @@ static uint64_t hourly_in_effect(struct store_view *v, const struct admin_scope 
                                  bool *is_extra_r)
 {
     const struct slice domain = store_domain_primary(v, domain_part(slice_str(user->name)));
-    const struct hourly_limit limit =
-        sending_limit_hourly(own, setting_number(v, SETTING_QUEUE_RATE, UINT32_MAX), store_domain_number(v, domain, DOMAIN_RATE));
+    const struct hourly_limit limit = sending_limit_hourly(own, setting_number(v, SETTING_QUEUE_RATE, UINT32_MAX),
+                                                           store_domain_number(v, domain, DOMAIN_RATE));
     *is_extra_r = limit.is_extra;
     return store_domain_has_several_users(v, domain) ? limit.with_colleagues : limit.alone;
 }
@@ -82,7 +83,8 @@ static void limit_change(struct admin_call *c, struct store_view *v, const struc
     } else if (own.hourly > SENDING_LIMIT_MAX || own.daily > SENDING_LIMIT_MAX) {
         admin_fail(c, ERR_INVALID, "0 removes the limit", "a limit must be at most %" PRIu64, SENDING_LIMIT_MAX);
     } else if (own.by_domain && is_operators) {
-        admin_fail(c, ERR_DENIED, nullptr, "an administrator of the cluster set this limit, and only one can change it");
+        admin_fail(c, ERR_DENIED, nullptr,
+                   "an administrator of the cluster set this limit, and only one can change it");
     } else if (sets_hourly && in_effect < own.hourly) {
         admin_fail(c, ERR_DENIED, "an administrator of the cluster can give more",
                    "the domain's allowance gives one user at most %" PRIu64 " recipients an hour", in_effect);

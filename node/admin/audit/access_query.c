@@ -39,6 +39,8 @@ static const struct gap_kind CRASHED = {"crash",
 static const struct gap_kind DISK_FULL = {"disk-full", " had no disk space for its copy of the record"};
 static const struct gap_kind SPENT = {
     "limit", "A user exceeded the daily limit of records. Assume that it read all that it could"};
+static const struct gap_kind FLOOD = {"limit",
+                                      "There were too many logins, commands or DAV requests to record them all"};
 static const struct gap_kind ABSENT = {"not-recorded",
                                        "No record is kept of this period (see access.days and trace_mb)"};
 static const struct gap_kind TOO_MANY = {"too-many",
@@ -52,7 +54,7 @@ static void gap_add(struct access_query *q, const struct gap_kind *kind, json_t 
     char to[UTC_TEXT_SIZE];
     json_t *gaps = json_object_get(q->result, "gaps");
     const char *name = node ? json_string_value(node) : "";
-    const uint64_t key = checksum64(slice_str(name)) + checksum64(slice_str(kind->name)) * 3 + (uint64_t)since_ms;
+    const uint64_t key = checksum64(slice_str(name)) + checksum64(slice_str(kind->text)) * 3 + (uint64_t)since_ms;
     if ((until_ms == 0 || until_ms >= q->since_ms) && since_ms <= q->until_ms && keys_add(&q->seen, key) &&
         json_array_size(gaps) < GAPS_MAX) {
         json_object_set_new(q->result, "complete", json_false());
@@ -107,7 +109,7 @@ static void note_take(struct access_query *q, struct store_view *v, uint64_t nod
     else if (!is_shown(q, n) || (q->only_messages && number_of(n, NOTE_CHANGE) > ACT_CONTENT))
         return;
     else if (mark == MARK_SHARE_SPENT)
-        gap_add(q, &SPENT, nullptr, since_ms, until_ms);
+        gap_add(q, number_of(n, NOTE_CHANGE) <= ACT_CONTENT ? &SPENT : &FLOOD, nullptr, since_ms, until_ms);
     else if (!mark && since_ms <= q->until_ms && until_ms >= q->since_ms && keys_add(&q->seen, checksum64(n->fields))) {
         buf_append_slice(&q->found, n->whole);
         q->note_n++;

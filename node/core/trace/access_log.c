@@ -30,6 +30,7 @@ struct entry {
     uint64_t count;
     int64_t first_ms, last_ms;
     enum access_act act;
+    bool is_unsorted;
     uint16_t head_n;
     uint8_t head[] __attribute__((counted_by(head_n))); /* the beginning of each of its notes */
 };
@@ -91,13 +92,24 @@ static void entry_count(struct entry *e, int64_t now)
     e->last_ms = now;
 }
 
-/* False: the entry has seen the message. */
-static bool message_add(struct shard *s, struct entry *e, struct given_message m, int64_t now)
+/* False: the set has it. A bulk download only extends the last range. */
+static inline bool uid_add(struct uid_set *set, uint32_t uid)
 {
-    const bool is_highest = e->seen.n == 0 || m.uid > e->seen.ranges[e->seen.n - 1].last;
-    if (!is_highest && uid_set_has(&e->seen, m.uid))
+    if (set->n && set->ranges[set->n - 1].last + 1 == uid)
+        set->ranges[set->n - 1].last = uid;
+    else if (uid_set_has(set, uid))
         return false;
-    uid_set_add(&e->seen, m.uid, m.uid);
+    else
+        uid_set_add(set, uid, uid);
+    return true;
+}
+
+/* False: the entry has seen the message. */
+static inline bool message_add(struct shard *s, struct entry *e, struct given_message m, int64_t now)
+{
+    if (!uid_add(&e->seen, m.uid))
+        return false;
+    e->is_unsorted |= e->message_n && m.uid < e->messages[e->message_n - 1].uid;
     ARRAY_GROW(e->messages, e->message_n, e->message_cap, 4);
     e->messages[e->message_n++] = m;
     s->bytes += sizeof m;
@@ -187,7 +199,7 @@ static size_t messages_note(const struct entry *e, size_t at, bool with_contents
     size_t used = 0;
     uint64_t previous = 0;
     for (size_t first = at; at < e->message_n && (with_contents ? at - first : uids.n) < NOTE_MESSAGES_MAX; at++) {
-        uid_set_add(&uids, e->messages[at].uid, e->messages[at].uid);
+        uid_add(&uids, e->messages[at].uid);
         if (with_contents)
             used += varint_put(contents + used, zigzag_encode(e->messages[at].content - previous));
         previous = e->messages[at].content;
@@ -232,11 +244,12 @@ static void entry_write(struct access_log *log, struct entry *e)
 {
     if (!e || e->count == 0)
         return;
-    if (e->message_n)
+    if (e->is_unsorted)
         qsort(e->messages, e->message_n, sizeof *e->messages, by_uid);
     entry_notes_write(log, e);
     mem_free(e->messages);
     e->messages = nullptr;
+    e->is_unsorted = false;
     e->count = e->message_n = e->message_cap = 0;
 }
 
@@ -270,7 +283,7 @@ static void shard_repeats_write(struct access_log *log, struct shard *s, const s
                 repeats_write(log, e);
 }
 
-static void flush(struct access_log *log, const struct keys *accounts, bool is_last)
+void access_log_flush(struct access_log *log, const struct keys *accounts, bool is_last)
 {
     const int64_t now = clock_steady_ms();
     if (now >= log->day_ends_ms) {
@@ -292,21 +305,6 @@ static void flush(struct access_log *log, const struct keys *accounts, bool is_l
     batch_send(log);
 }
 
-void access_log_flush(struct access_log *log)
-{
-    flush(log, nullptr, false);
-}
-
-void access_log_flush_accounts(struct access_log *log, const struct keys *accounts)
-{
-    flush(log, accounts, false);
-}
-
-void access_log_flush_all(struct access_log *log)
-{
-    flush(log, nullptr, true);
-}
-
 struct access_log *access_log_new(const struct services *s, uint64_t bytes)
 {
     struct access_log *log = mem_zalloc(sizeof *log);
@@ -320,7 +318,7 @@ struct access_log *access_log_new(const struct services *s, uint64_t bytes)
 
 void access_log_free(struct access_log **log)
 {
-    access_log_flush_all(*log);
+    access_log_flush(*log, nullptr, true);
     for (size_t i = 0; i < SHARDS; i++)
         pthread_mutex_destroy(&(*log)->shards[i].lock);
     buf_close(&(*log)->batch);

@@ -47,10 +47,8 @@ void access_log_free(struct access_log **log);
 /* Takes a lock, and waits for nothing else. Any thread. */
 void access_log_add(struct access_log *log, const struct access_event *e, access_describer *describe);
 
-/* These three belong to the main loop. The first is to be called every second. */
-void access_log_flush(struct access_log *log);
-/* Also writes the repeats of the accounts with these keys (NOTE_ACTOR). */
-void access_log_flush_accounts(struct access_log *log, const struct keys *accounts);
-void access_log_flush_all(struct access_log *log);
+/* Writes what is new, and the repeats of the accounts with these keys (NOTE_ACTOR; may be nullptr), or with is_last everything. On the
+ * main loop, at least every second. */
+void access_log_flush(struct access_log *log, const struct keys *accounts, bool is_last);
 
 #endif

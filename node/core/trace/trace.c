@@ -478,7 +478,7 @@ void trace_stop(struct trace *t)
 {
     if (!t)
         return;
-    access_log_flush_all(t->access);
+    access_log_flush(t->access, NULL, true);
     tell(t, &t->stop);
     pthread_join(t->thread, NULL);
 }
@@ -606,7 +606,7 @@ void trace_search(struct trace *t, struct trace_search *s)
     s->trace = t;
     s->reads_access = q.streams >> TRACE_ACCESS & 1;
     if (s->reads_access)
-        access_log_flush_accounts(t->access, &q.terms[0]);
+        access_log_flush(t->access, &q.terms[0], false);
     s->search = search_open(t->folder, &q, s->octets_max);
     s->job = (struct compute_job){.task.run = search_done, .home = s->home, .work = search_work, .account = SEARCHES};
     s->written.run = search_ready;

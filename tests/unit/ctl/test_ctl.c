@@ -257,7 +257,7 @@ static void commands_with_a_free_word(void **state)
         for (const struct admin_verb *sub = admin_verbs; v->args[0].positional && sub < admin_verbs + admin_verb_n;
              sub++)
             if (strncmp(sub->name, v->name, strlen(v->name)) == 0 && sub->name[strlen(v->name)] == ' ' &&
-                !strstr("audit, domain move, undelete", v->name))
+                !strstr("audit, domain move, undelete, user access", v->name))
                 fail_msg("%s takes a free word, and has the subcommand %s", v->name, sub->name);
 }
 

@@ -1,6 +1,8 @@
 /* Notes from many threads at once: found a moment later, nobody pushes out others', and nobody waits. */
 #include "node/core/trace/trace.h"
 
+#include "node/core/trace/access_log.h"
+#include "node/core/trace/files.h"
 #include "node/core/trace/search.h"
 #include "tests/unit/support_folder.h"
 
@@ -112,6 +114,41 @@ static void *add_each(void *arg)
     return NULL;
 }
 
+static uint64_t described(const struct services *, const struct access_event *e, struct note *n)
+{
+    note_text(n, NOTE_CLIENT, slice_str(e->client));
+    return 9;
+}
+
+/* The stored form: sorted ranges, and a content id for each UID. The repeat is not written yet. */
+static void access_note_bytes(void **)
+{
+    static const struct given_message given[] = {{300, 7}, {100, 2}, {101, 3}, {100, 2}};
+    static const uint8_t fields[] = {5,    1, 'x',                    /* CLIENT */
+                                     24,   4, 2,    1, 4,    0,       /* UIDS: 2:3,7 */
+                                     44,   5, 0xc8, 1, 2,    0x8e, 3, /* CONTENTS: +100, +1, +199 */
+                                     0x96, 3, 0xa7, 8, 0xa8, 9,    0xa0 /* CHANGE, ACTOR, OWNER; SINCE follows */};
+    const struct access_event e = {.actor = 8, .client = "x", .messages = given, .message_n = 4, .act = ACT_CONTENT};
+    char path[4200];
+    struct note_view v;
+    unsigned n = 0;
+    access_log_add(trace_access_log(services.trace), &e, described);
+    access_log_flush(trace_access_log(services.trace), NULL, false);
+    assert_int_equal(found(TRACE_MAIL, "nobody"), 0); /* a search has the files written */
+    snprintf(path, sizeof path, "%s/trace", folder);
+    struct files_reader *files = files_read(path, "access");
+    assert_true(files_next(files));
+    for (struct slice rest = files_notes(files); note_read(&rest, &v);) {
+        if (note_field_find(&v, NOTE_OUTCOME).number != MARK_NONE)
+            continue;
+        assert_int_equal(v.kind, 11);
+        assert_memory_equal(v.fields.p, fields, sizeof fields);
+        n++;
+    }
+    assert_int_equal(n, 1);
+    files_read_end(&files);
+}
+
 static void many_threads(void **state)
 {
     pthread_t threads[THREADS];
@@ -203,7 +240,8 @@ static void full_disk(void **state)
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
-    const struct CMUnitTest tests[] = {TEST(many_threads), TEST(flood), TEST(busy_client),
-                                       TEST(goes_on_after_a_restart), TEST(full_disk)};
+    const struct CMUnitTest tests[] = {
+        TEST(access_note_bytes),       TEST(many_threads), TEST(flood), TEST(busy_client),
+        TEST(goes_on_after_a_restart), TEST(full_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
