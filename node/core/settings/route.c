@@ -548,12 +548,12 @@ void route_sources_each(const struct routes *r, const char *domain, void (*each)
     for (unsigned i = 0; i < r->sources.n; i++) {
         const struct source *s = row_at(&r->sources, i);
         const char *at = strrchr(s->pattern, '@');
-        if (at && strcmp(at + 1, domain) == 0)
+        if (at && (!domain || strcmp(at + 1, domain) == 0))
             each(arg, s->address);
     }
     for (unsigned i = 0; i < r->routes.n; i++) {
         const struct route *t = row_at(&r->routes, i);
-        if (t->source && !t->host && (t->pattern[0] != '@' || strcmp(t->pattern + 1, domain) == 0))
+        if (t->source && !t->host && (t->pattern[0] != '@' || !domain || strcmp(t->pattern + 1, domain) == 0))
             each(arg, t->source);
     }
 }

@@ -66,7 +66,7 @@ bool route_any_has_sender(const struct routes *r);
 /* The local address for a sender, or NULL. */
 const char *route_source(const struct routes *r, struct slice sender);
 bool route_by_sender(const struct routes *r); /* some senders have an address of their own */
-/* Each local address that the settings name for direct deliveries of a domain's mail. The domain is in lower case. */
+/* Each local address that the settings name for direct deliveries of a domain's mail. The domain is in lower case; NULL: any. */
 void route_sources_each(const struct routes *r, const char *domain, void (*each)(void *arg, const char *address),
                         void *arg);
 /* Does family= exclude this family from all direct deliveries that use a node's default source address? */

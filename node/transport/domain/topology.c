@@ -53,31 +53,46 @@ bool domain_source_is_private(const char *address)
 
 /* Connecting a UDP socket selects a route and a source address, and sends nothing. The destinations are documentation addresses,
  * which take the default route. */
-static void default_source_put(int family, struct buf *out)
+static const char *default_source(int family, char text[INET6_ADDRSTRLEN])
 {
     struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(25)};
     struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(25)};
     struct sockaddr *a = family == AF_INET ? (struct sockaddr *)&four : (struct sockaddr *)&six;
     socklen_t size = family == AF_INET ? sizeof four : sizeof six;
     void *raw = family == AF_INET ? (void *)&four.sin_addr : (void *)&six.sin6_addr;
-    char text[INET6_ADDRSTRLEN] = "";
+    text[0] = '\0';
     inet_pton(family, family == AF_INET ? "203.0.113.1" : "2001:db8:ffff::1", raw);
     int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd >= 0 && connect(fd, a, size) == 0 && getsockname(fd, a, &size) == 0)
-        inet_ntop(family, raw, text, sizeof text);
+        inet_ntop(family, raw, text, INET6_ADDRSTRLEN);
     if (fd >= 0)
         close(fd);
-    buf_put_bytes(out, slice_str(domain_address_is_loopback(text) ? "" : text));
+    return domain_address_is_loopback(text) ? "" : text;
 }
 
 void domain_topology_answer(bool proxied, struct asked *a)
 {
     struct buf answer = {0};
+    char text[INET6_ADDRSTRLEN];
     buf_put_u8(&answer, proxied);
-    default_source_put(AF_INET, &answer);
-    default_source_put(AF_INET6, &answer);
+    buf_put_bytes(&answer, slice_str(default_source(AF_INET, text)));
+    buf_put_bytes(&answer, slice_str(default_source(AF_INET6, text)));
     asked_answer(&a, buf_slice(&answer));
     buf_close(&answer);
+}
+
+void domain_sources_each(struct store_view *v, void (*each)(void *arg, const char *address), void *arg)
+{
+    struct routes *routes;
+    char text[INET6_ADDRSTRLEN];
+    if (default_source(AF_INET, text)[0])
+        each(arg, text);
+    if (default_source(AF_INET6, text)[0])
+        each(arg, text);
+    if (routes_new(setting_value(v, SETTING_QUEUE_ROUTES), setting_value(v, SETTING_QUEUE_SOURCES), slice_str(""),
+                   &routes, NULL) == 0)
+        route_sources_each(routes, NULL, each, arg);
+    routes_free(&routes);
 }
 
 /* ---- all nodes ---- */

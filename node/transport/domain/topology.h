@@ -19,6 +19,9 @@ void domain_topology_answer(bool proxied, struct asked *a);
 void domain_topology_add(struct domain_records *r, struct services *s, const struct replication_status *status,
                          const struct question *q);
 
+/* This node's default source addresses, then all that the settings name for direct deliveries. Some may repeat. Any thread. */
+void domain_sources_each(struct store_view *v, void (*each)(void *arg, const char *address), void *arg);
+
 /* Is it a private address, which remote servers see only after NAT? */
 bool domain_source_is_private(const char *address);
 bool domain_address_is_loopback(const char *address);
