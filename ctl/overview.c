@@ -16,7 +16,8 @@ static const struct section {
     {"Domains and users", "domain user alias share mailbox sieve room calendar contacts apply export",
      "domain add,domain dns,domain check,user add,user list,user passwd,user quota,user lock,alias add"},
     {"Logins and roles", "console role token session directory oidc", NULL},
-    {"Mail", "trace queue sender junk phishing mail expire undelete audit", "trace,queue list,sender block,undelete"},
+    {"Mail", "trace queue pool sender junk phishing mail expire undelete audit",
+     "trace,queue list,sender block,undelete"},
     {"Backup, storage and migration", "", "backup status,backup restore,migration start"},
 };
 enum { SECTIONS = sizeof sections / sizeof sections[0], EVERYDAY_WIDTH = 16 };

@@ -894,6 +894,7 @@ int node_start(struct config *c, struct node **n_r, struct err_detail *e)
                                     .probe = n->probe,
                                     .alerts = n->alerts,
                                     .readiness = n->readiness,
+                                    .pool_watch = n->pool_watch,
                                     .gate = &n->gate,
                                     .tls = n->tls};
     n->admin_host = host;

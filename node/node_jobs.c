@@ -55,6 +55,8 @@
 #include "node/transfer/backup/schedule.h"
 #include "node/transfer/migration/runner.h"
 #include "node/transport/inbound/checks/checks.h"
+#include "node/transport/outbound/queue/pool_migration.h"
+#include "node/transport/outbound/queue/pool_watch.h"
 #include "node/transport/outbound/queue/queue.h"
 #include "node/operations/maintenance/email_indexes.h"
 #include "replication/condition.h"
@@ -165,6 +167,7 @@ void node_jobs_start(struct node *n)
     struct converter *converter = converter_open(s, c->data, c->attachment_text, c->disk_reserve, n->metrics);
     struct backup_schedule *backups = backup_schedule_new(s, &n->loop, c->name, c->data, c->disk_reserve);
     struct drill *drill = drill_new(s, c, n->tls);
+    n->pool_watch = pool_watch_new(n->questions);
     n->expiry.host = n->leavers.host = &n->admin_host;
     // clang-format off
     const struct background_row rows[] = {
@@ -226,6 +229,8 @@ void node_jobs_start(struct node *n)
         {"sender-stops", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_stops_run},
         {"dkim-rotation", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER | NEEDS_CLOCK, .calls.run = queue_rotation_run},
         {"mail-reports", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_reports_run},
+        {"pools", SECOND, ON_MAIN_LOOP, NEEDS_MEMBER, pool_watch_job, .state = n->pool_watch},
+        {"pool-migration", SECOND, ON_SHARED_THREAD, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = pool_migration_run},
 
         /* Search and storage */
         {"indexer", 3 * SECOND, ON_LOW_PRIORITY_THREAD, NEEDS_LEVEL, indexer_job, n->indexer, .is_off = !n->indexer,

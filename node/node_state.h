@@ -70,6 +70,7 @@ struct node {
     struct probe *probe;
     struct readiness *readiness;
     struct alerts *alerts;
+    struct pool_watch *pool_watch;
     struct condition_set has; /* what it has last reported */
     struct disk_watch disk_watch;
     struct disk_usage *disk_usage;

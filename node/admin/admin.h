@@ -35,6 +35,7 @@ struct admin_host {
     struct probe *probe;
     struct alerts *alerts;
     struct readiness *readiness;
+    struct pool_watch *pool_watch;
     const struct upgrade_gate *gate; /* node/core/cluster/upgrade.h; may be NULL */
 };
 static inline bool admin_is_member(const struct admin_host *h)

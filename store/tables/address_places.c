@@ -24,6 +24,7 @@ const struct address_place address_places[] = {
     /* Unset, it would end the journal without a problem in the status. */
     {SETTING("journal.to", SYNTAX_LINES), .routes_mail = true, REMOVED, .emptied = NOBODY, FOLLOWS},
     {SETTING("journal.of", SYNTAX_WORDS), REMOVED, .emptied = NOBODY, .on_rename = ON_RENAME_STAYS_COVERED},
+    /* Stored by 0.8.0, until it is converted to pools. */
     {SETTING("queue.sources", SYNTAX_LINES), REMOVED, .on_rename = ON_RENAME_LINE_COPIED},
     {SETTING("alert.to", SYNTAX_WORDS), .routes_mail = true, .removed_since = STORE_FORMAT_ALIAS_REMOVAL, FOLLOWS},
     /* After a rename, these clients still send with the old address. */

@@ -48,8 +48,8 @@ static void lookups(struct routes *r, struct slice text)
         const struct route *found = route_find(r, word);
         ensure_route(found);
         ENSURE(route_find(r, word) == found);
-        const char *source = route_source(r, word);
-        ENSURE(!source || route_is_address(slice_str(source)));
+        const char *pool = route_pool_of(r, word);
+        ENSURE(!pool || (pool[0] && !strpbrk(pool, " ;\n")));
         for (unsigned i = route_host(r, word, &addresses); i > 0; i--) {
             char out[160];
             ENSURE(route_address(slice_str(addresses[i - 1]), 25, out, sizeof out) == 0);
@@ -94,14 +94,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct slice in = slice_make(data, n);
     struct fuzz_dice dice = fuzz_dice_take(&in);
-    struct slice routes = part_take(&in), sources = part_take(&in), hosts = part_take(&in);
+    struct slice routes = part_take(&in), pools = part_take(&in), hosts = part_take(&in);
     struct routes *r;
     struct err_detail e = {0};
-    int rv = routes_new(routes, sources, hosts, &r, &e);
+    int rv = routes_new(routes, pools, hosts, &r, &e);
     ENSURE(rv == 0 || ((rv == ERR_INVALID || rv == ERR_TOOBIG) && !r && e.text[0]));
     if (rv == 0) {
         lookups(r, routes);
-        lookups(r, sources);
+        lookups(r, pools);
         lookups(r, hosts);
         lookups(r, in);
         routes_free(&r);

@@ -525,7 +525,10 @@ def certificates(s, node):
 def renames(s):
     s.ctl("domain add old.example")
     s.ctl("user add cy@old.example --password-stdin", text=PASSWORD)
-    s.ctl("settings set queue.sources -", text="cy@old.example 127.0.0.1")
+    s.ctl("settings set queue.pools -", text="127.0.0.1 pool=own")
+    s.ctl("pool assign cy@old.example own")
+    s.ctl("pool list", until=lambda data: data["addresses"][0]["usable_on"])
+    s.ctl("pool senders")
     for line in ("user rename cy@old.example di@old.example", "domain alias add second.example old.example", "domain alias list",
                  "domain rename old.example new.example", "domain alias remove old.example --yes"):
         s.ctl(line)

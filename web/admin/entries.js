@@ -132,7 +132,7 @@ export function settingEntriesButton({ name, label = name, entries }, onClose) {
     columns: [{ title: "Entry", cell: entry => h("code", {}, entry.text) }],
     whenEmpty: empty("No entries"),
     add: { label: "New entry", submit: "Add", run: text => call("settings add", { name, entries: [text] }) },
-    remove: ({ text }) => call("settings remove", { name, entries: [name === "queue.sources" ? text : text.split(" ")[0]] }),
+    remove: ({ text }) => call("settings remove", { name, entries: [text.split(" ")[0]] }),
   });
   return Boolean(entries) && can("settings add") &&
     button("Add or remove", () => dialog(label, close => [list(), row(button("Close", close))]).then(onClose), { small: true, label: `Add or remove entries of ${name}` });

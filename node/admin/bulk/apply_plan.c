@@ -6,6 +6,7 @@
 #include "node/admin/bulk/apply_attributes.h"
 #include "node/admin/bulk/apply_record.h"
 #include "node/admin/bulk/apply_hosted.h"
+#include "node/admin/bulk/apply_pools.h"
 #include "node/admin/bulk/apply_type.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/directory/directory_sync.h"
@@ -832,6 +833,7 @@ void apply_plan(struct apply *a, struct store_view *v, struct replication *r)
     if (is_pruning && !pruned_kinds_find(a))
         return;
     p.password_length = length_wanted(&p);
+    apply_pools_prepare(a, v);
     for (int kind = 0; kind < APPLY_KINDS; kind++)
         for (size_t n = 0; n < p.declared; n++)
             if ((int)a->items.at[n]->kind == kind && apply_names_check(a, v, a->items.at[n])) {

@@ -5,6 +5,7 @@
 #include "node/admin/common/account_fields.h"
 #include "node/admin/directory/directory_sync.h"
 #include "node/core/cluster/srs_setting.h"
+#include "node/core/settings/pools.h"
 #include "protocol/admin/size.h"
 #include "store/domains.h"
 
@@ -87,6 +88,9 @@ void apply_write(struct apply *a, struct store_view *v, bool hashes)
             value = srs_setting_word(value);
         apply_line_write(a, json_pack("{s:s, s:o}", "setting", settings[i].name, "value", admin_text(value)));
     }
+    if (pools_old_sources(v).n > 0)
+        apply_line_write(
+            a, json_pack("{s:s, s:o}", "setting", OLD_SOURCES_SETTING, "value", admin_text(pools_old_sources(v))));
     cluster_write(&w);
     apply_types_write(a, v);
 }

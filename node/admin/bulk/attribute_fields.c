@@ -6,6 +6,7 @@
 #include "node/admin/accounts/shared_mailbox.h"
 #include "node/admin/accounts/user_limit.h"
 #include "node/admin/bulk/apply_hosted.h"
+#include "node/admin/bulk/apply_pools.h"
 #include "node/admin/common/account_fields.h"
 #include "node/admin/directory/directory.h"
 #include "node/admin/directory/oidc.h"
@@ -139,6 +140,7 @@ const struct attribute_field attribute_fields[] = {
     {"impostors", SCOPE_CLUSTER | SCOPE_DOMAIN, IMPOSTORS_ATTRIBUTE, .value_read = impostors_field_read},
     {"impostors_except", SCOPE_CLUSTER | SCOPE_DOMAIN, IMPOSTORS_EXCEPT_ATTRIBUTE,
      .value_read = impostors_except_field_read, .value_write = admin_words},
+    {"pool", SCOPE_DOMAIN | SCOPE_USER | SCOPE_ALIAS, POOL_ATTRIBUTE, .value_read = apply_pool_read},
     {"company", SCOPE_DOMAIN, BRANDING_COMPANY, .value_read = display_name_field_read},
     {"logo", SCOPE_DOMAIN, BRANDING_LOGO, .value_read = branding_logo_read, .value_write = admin_base64},
     {0},

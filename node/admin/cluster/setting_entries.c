@@ -2,6 +2,7 @@
 #include "node/admin/cluster/setting_entries.h"
 
 #include "base/json.h"
+#include "node/admin/cluster/setting_change.h"
 #include "node/admin/cluster/settings.h"
 #include "node/admin/common/list_edit.h"
 #include "node/admin/common/text_check.h"
@@ -14,7 +15,6 @@ enum shape {
     WORDS,
     WORDS_WITH_OPTIONS, /* a KEY=VALUE belongs to the word before it */
     LINES,              /* one for each first word */
-    REPEATED_LINES,     /* several may have one first word */
 };
 
 static const struct list_setting {
@@ -26,7 +26,7 @@ static const struct list_setting {
     {SETTING_CHECK_TRUSTED, WORDS, "none"}, {SETTING_CERTIFICATES, WORDS, NULL},
     {SETTING_JOURNAL_OF, WORDS, "none"},    {SETTING_LEADER_PREFER, WORDS, ""},
     {SETTING_NETWORK_EXCEPT, WORDS, ""},    {SETTING_QUEUE_HOSTS, LINES, ""},
-    {SETTING_QUEUE_ROUTES, LINES, ""},      {SETTING_QUEUE_SOURCES, REPEATED_LINES, ""},
+    {SETTING_QUEUE_ROUTES, LINES, ""},      {SETTING_QUEUE_POOLS, LINES, ""},
     {SETTING_QUEUE_WARMUP, LINES, ""},      {SETTING_RELAY_NETWORKS, WORDS_WITH_OPTIONS, ""},
     {SETTING_RELAY_SENDERS, WORDS, NULL},   {SETTING_CHECK_GATEWAYS, WORDS, ""},
     {SETTING_CHECKLIST_SKIP, WORDS, ""},    {SETTING_FILTER_SPAM_MILTERS, WORDS, ""},
@@ -71,16 +71,15 @@ void setting_entries_show(struct store_view *v, const struct setting *known, jso
 
 /* ---- the commands ---- */
 
-/* By the first word, or by the whole entry. */
-static bool entry_matches(struct slice entry, struct slice given, bool by_first_word)
+static bool entry_matches(struct slice entry, struct slice given)
 {
-    return by_first_word ? slice_ieq(slice_word(&entry), slice_word(&given)) : slice_ieq(entry, given);
+    return slice_ieq(slice_word(&entry), slice_word(&given));
 }
 
-static void entries_put(json_t *entries, enum shape shape, json_t *given)
+static void entries_put(json_t *entries, json_t *given)
 {
     for (size_t i = 0; i < json_array_size(entries); i++)
-        if (entry_matches(json_slice_at(entries, i), slice_str(json_string_value(given)), shape != REPEATED_LINES)) {
+        if (entry_matches(json_slice_at(entries, i), slice_str(json_string_value(given)))) {
             json_array_set(entries, i, given);
             return;
         }
@@ -88,12 +87,11 @@ static void entries_put(json_t *entries, enum shape shape, json_t *given)
 }
 
 /* False: there is no such entry. */
-static bool entries_drop(json_t *entries, enum shape shape, struct slice given)
+static bool entries_drop(json_t *entries, struct slice given)
 {
     size_t before = json_array_size(entries);
     for (size_t i = before; i-- > 0;)
-        if (entry_matches(json_slice_at(entries, i), given,
-                          shape != REPEATED_LINES || slice_find(given, ' ') == given.n))
+        if (entry_matches(json_slice_at(entries, i), given))
             json_array_remove(entries, i);
     return json_array_size(entries) < before;
 }
@@ -115,8 +113,8 @@ static int entries_change(struct edit *e, json_t *entries, const json_t *given)
         struct slice entry = json_slice_at(given, i);
         struct slice first = slice_first(entry, slice_find(entry, ' '));
         if (e->adds)
-            entries_put(entries, e->list->shape, json_array_get(given, i));
-        else if (!entries_drop(entries, e->list->shape, entry))
+            entries_put(entries, json_array_get(given, i));
+        else if (!entries_drop(entries, entry))
             return err_set(&e->why, ERR_NOTFOUND, "%s has no such entry: %.*s", e->known->name, (int)first.n,
                            (const char *)first.p);
     }
@@ -217,12 +215,10 @@ static void edit_now(struct admin_call *c)
 
 static void edit_begin(struct admin_call *c)
 {
-    const struct setting *known = setting_find(arg(c, "name"));
-    if (!known)
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl settings list", "no such setting: %s", arg(c, "name"));
-    else if (!list_find(known))
+    const struct setting *known = setting_named(c);
+    if (known && !list_find(known))
         admin_fail(c, ERR_INVALID, "use: mailctl settings set", "%s is not a list", known->name);
-    else
+    else if (known)
         admin_synced(c, edit_now);
 }
 
@@ -254,10 +250,10 @@ ADMIN_OPERATION(settings_add, 1142, edit_begin,
     .name = "settings add",
     .summary = "Add entries to a setting that is a list",
     .about = "Keeps the other entries, also those that someone else adds at the same time. An unset setting starts from "
-             "its default. An entry with the same first word is replaced, except in `queue.sources`.\n\n"
+             "its default. An entry with the same first word is replaced.\n\n"
              "In `check.except`, `check.gateways`, `check.lists`, `check.trusted`, `certificates`, `checklist.skip`, `journal.of`, "
              "`leader.prefer`, `network.except` and `relay.senders`, an entry is a word. In `relay.networks`, it is a network with its "
-             "options. In `queue.hosts`, `queue.routes`, `queue.sources` and `queue.warmup`, it is a line.",
+             "options. In `queue.hosts`, `queue.pools`, `queue.routes` and `queue.warmup`, it is a line.",
     .manual = "reference/settings.md",
     .examples = "mailctl settings add relay.networks 192.168.6.21 senders=scanner@example.org\n"
                 "mailctl settings add journal.of ann@example.org bob@example.org\n",

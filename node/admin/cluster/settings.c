@@ -31,6 +31,7 @@
 #include "node/transport/outbound/forward.h"
 #include "node/identity/directory/directory.h"
 #include "node/core/settings/journal.h"
+#include "node/core/settings/pools.h"
 #include "node/core/cluster/sealed.h"
 #include "node/core/settings/route_password.h"
 #include "node/core/cluster/zones.h"
@@ -45,6 +46,7 @@
 #include "store/removal.h"
 
 #include <ctype.h>
+#include <stdio.h>
 
 /* ---- what a value may be ---- */
 
@@ -357,10 +359,27 @@ bool setting_same(struct replication *r, const struct setting *known, struct sli
 
 /* ---- commands ---- */
 
+/* Shows the commands that do what the first given line asked for. */
+static void old_sources_refuse(struct admin_call *c)
+{
+    const json_t *words = json_object_get(c->request.args, "entries");
+    const char *first = words ? json_string_value(json_array_get(words, 0)) : admin_arg_string(&c->request, "value");
+    const char *second = json_string_value(json_array_get(words, 1));
+    char sender[200] = "SENDER", address[50] = "ADDRESS", line[300];
+    (void)snprintf(line, sizeof line, "%s %s", first ? first : "", second ? second : "");
+    (void)sscanf(line, " %199[!-~] %49[0-9a-fA-F.:]", sender, address);
+    admin_fail(c, ERR_NOTFOUND, "see: mailctl pool list --help",
+               "pools have replaced " OLD_SOURCES_SETTING ". Run: mailctl settings add queue.pools %s pool=NAME "
+               "node=NODE, and then: mailctl pool assign %s NAME",
+               address, sender + (sender[0] == '@'));
+}
+
 const struct setting *setting_named(struct admin_call *c)
 {
     const struct setting *known = setting_find(arg(c, "name"));
-    if (!known)
+    if (strcmp(arg(c, "name"), OLD_SOURCES_SETTING) == 0)
+        old_sources_refuse(c);
+    else if (!known)
         admin_fail(c, ERR_NOTFOUND, "see: mailctl settings list; per-node options such as limits.* are in maild.conf",
                    "no such setting: %s", arg(c, "name"));
     return known;

@@ -1,5 +1,5 @@
 /* The effects of a new value of a setting. Compute threads. */
-#include "node/core/settings/settings.h"
+#include "node/core/settings/pools.h"
 
 #include "node/admin/preview/effects.h"
 #include "store/domain_limits.h"
@@ -53,6 +53,29 @@ static void message_limit_visit(struct preview *p, const struct store_account *a
         preview_quota(p, a, a->quota_bytes, *(const uint64_t *)limit);
 }
 
+struct pool_change {
+    struct preview *preview;
+    struct routes *before, *after;
+};
+
+static void pool_sender_visit(void *arg, struct slice sender, struct slice pool)
+{
+    static const struct effect waits = {"pool-removed", "Outbound mail will wait, because its pool has no address left",
+                                        "sender", "senders"};
+    const struct pool_change *c = arg;
+    if (route_pool_exists(c->before, pool) && !route_pool_exists(c->after, pool))
+        preview_add(c->preview, &waits, sender, 0, 0);
+}
+
+static void pools_count(struct preview *p, struct slice value)
+{
+    struct pool_change c = {p, pools_load(p->view), pools_parse(SLICE_LITERAL(""), value, SLICE_LITERAL(""))};
+    if (c.before && c.after)
+        pool_assignments_each(p->view, SLICE_LITERAL(""), pool_sender_visit, &c);
+    routes_free(&c.before);
+    routes_free(&c.after);
+}
+
 void preview_setting(struct preview *p, struct slice name, struct slice value)
 {
     enum setting_id id;
@@ -60,6 +83,8 @@ void preview_setting(struct preview *p, struct slice name, struct slice value)
     if (!setting_lookup(name, &id))
         return;
     struct slice after = value.n ? value : setting_default(id);
+    if (id == SETTING_QUEUE_POOLS)
+        pools_count(p, after);
     if (id == SETTING_DELETED_DAYS && slice_u64(after, STORE_KEEP_MAX, &n) == 0)
         preview_default_retention(p, (unsigned)n);
     if (id == SETTING_QUOTA_MESSAGES && slice_u64(after, UINT32_MAX, &n) == 0 && n > 0)

@@ -8,16 +8,12 @@
 #include "protocol/mime/idn.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { RATE_MAX = 1000000 };
-
-struct source {
-    char *pattern; /* "user@domain" or "@domain", lower case */
-    char *address;
-};
+enum { RATE_MAX = 1000000, LABEL_MAX = 63, NAME_TEXT_MAX = 253 };
 
 struct host {
     char *name;
@@ -32,7 +28,7 @@ struct table {
 };
 
 struct routes {
-    struct table routes, sources, hosts; /* sorted by their first member, a string */
+    struct table routes, pools, hosts; /* sorted by their first member, a string */
     struct route fallback;
     bool has_senders;
 };
@@ -144,6 +140,19 @@ bool route_is_address(struct slice text)
     memcpy(copy, text.p, text.n);
     copy[text.n] = 0;
     return inet_pton(AF_INET, copy, &scratch) == 1 || inet_pton(AF_INET6, copy, &scratch) == 1;
+}
+
+/* Labels of letters, digits, hyphens and underscores. The last one begins with a letter. */
+bool route_is_dns_name(struct slice name)
+{
+    size_t start = 0;
+    for (size_t i = 0; i < name.n; i++) {
+        if (name.p[i] == '.' && i > start)
+            start = i + 1;
+        else if (i - start == LABEL_MAX || !(isalnum(name.p[i]) || name.p[i] == '-' || name.p[i] == '_'))
+            return false;
+    }
+    return name.n <= NAME_TEXT_MAX && start > 0 && start < name.n && isalpha(name.p[start]);
 }
 
 enum route_family route_family_of(const char *address)
@@ -368,17 +377,43 @@ static int route_parse(struct lines *l, struct route *r, struct slice line)
     return route_check(l, r);
 }
 
-/* ---- queue.sources, queue.hosts ---- */
+/* ---- queue.pools, queue.hosts ---- */
 
-static int source_parse(struct lines *l, struct source *s, struct slice line)
+const char *route_pool_key(struct slice word, char out[ROUTE_TEXT_MAX + 1])
 {
-    struct slice pattern = slice_word(&line), address = slice_word(&line);
-    s->pattern = lower(slice_first(pattern, ROUTE_TEXT_MAX));
-    s->address = mem_strndup(slice_first(address, ROUTE_TEXT_MAX));
-    if (!word_ok(pattern) || slice_find(pattern, '@') == pattern.n)
-        return fail(l, "%s: expected @domain ADDRESS or user@domain ADDRESS", s->pattern);
-    if (!route_is_address(address) || slice_trim(line).n)
-        return fail(l, "%s: expected a local IP address after the sender, such as 192.0.2.1", s->pattern);
+    struct in6_addr raw;
+    word = slice_first(word, ROUTE_TEXT_MAX);
+    for (size_t i = 0; i < word.n; i++)
+        out[i] = (char)tolower(word.p[i]);
+    out[word.n] = '\0';
+    if (inet_pton(AF_INET6, out, &raw) == 1)
+        inet_ntop(AF_INET6, &raw, out, ROUTE_TEXT_MAX);
+    return out;
+}
+
+static int pool_row(struct lines *l, void *row, struct slice line)
+{
+    struct route_pool_line *p = row;
+    char text[ROUTE_TEXT_MAX + 1];
+    p->key = mem_strdup(route_pool_key(slice_word(&line), text));
+    p->is_address = route_is_address(slice_str(p->key));
+    if (!p->is_address && !strchr(p->key, '@') && strcmp(p->key, "forwards") != 0 && strcmp(p->key, "bounces") != 0)
+        return fail(l, "%s: expected an IP address, forwards or bounces, as in: 192.0.2.1 pool=NAME", p->key);
+    for (struct slice word; (word = slice_word(&line)).n > 0;) {
+        const struct slice key = slice_first(word, slice_find(word, '=')), v = slice_from(word, key.n + 1);
+        char **to = slice_eq(key, SLICE_LITERAL("pool"))                    ? &p->pool
+                    : p->is_address && slice_eq(key, SLICE_LITERAL("node")) ? &p->node
+                    : p->is_address && slice_eq(key, SLICE_LITERAL("ehlo")) ? &p->ehlo
+                                                                            : NULL;
+        if (!to || *to || !word_ok(v))
+            return fail(l, "%s: expected pool=NAME, and for an address at most one node=NODE and ehlo=NAME", p->key);
+        *to = to == &p->ehlo ? lower(v) : mem_strndup(v);
+    }
+    if (!p->pool || strcmp(p->pool, "none") == 0 ||
+        p->pool[strspn(p->pool, "abcdefghijklmnopqrstuvwxyz0123456789.:-_")])
+        return fail(l, "%s: expected pool=NAME, in lower-case letters, digits and .:-_ but not \"none\"", p->key);
+    if (p->ehlo && !route_is_dns_name(slice_str(p->ehlo)))
+        return fail(l, "ehlo=%s: expected a host name, such as out1.example.org", p->ehlo);
     return 0;
 }
 
@@ -424,27 +459,22 @@ static int route_row(struct lines *l, void *row, struct slice line)
     return route_parse(l, row, line);
 }
 
-static int source_row(struct lines *l, void *row, struct slice line)
-{
-    return source_parse(l, row, line);
-}
-
 static int host_row(struct lines *l, void *row, struct slice line)
 {
     return host_parse(l, row, line);
 }
 
-int routes_new(struct slice routes, struct slice sources, struct slice hosts, struct routes **r_r, struct err_detail *e)
+int routes_new(struct slice routes, struct slice pools, struct slice hosts, struct routes **r_r, struct err_detail *e)
 {
     struct routes *r = mem_zalloc(sizeof *r);
     *r_r = NULL;
     r->routes.row = sizeof(struct route);
-    r->sources.row = sizeof(struct source);
+    r->pools.row = sizeof(struct route_pool_line);
     r->hosts.row = sizeof(struct host);
     r->fallback = (struct route){.pattern = "", .tls = SMTP_TLS_MAY};
     int rc = table_parse(&r->routes, "queue.routes", routes, route_row, e);
     if (rc == 0)
-        rc = table_parse(&r->sources, "queue.sources", sources, source_row, e);
+        rc = table_parse(&r->pools, "queue.pools", pools, pool_row, e);
     if (rc == 0)
         rc = table_parse(&r->hosts, "queue.hosts", hosts, host_row, e);
     for (unsigned i = 0; rc == 0 && i < r->routes.n; i++) {
@@ -470,10 +500,11 @@ void routes_free(struct routes **rp)
         for (size_t k = 0; k < sizeof texts / sizeof texts[0]; k++)
             mem_free(texts[k]);
     }
-    for (unsigned i = 0; i < r->sources.n; i++) {
-        struct source *s = row_at(&r->sources, i);
-        mem_free(s->pattern);
-        mem_free(s->address);
+    for (unsigned i = 0; i < r->pools.n; i++) {
+        struct route_pool_line *p = row_at(&r->pools, i);
+        char *texts[] = {p->key, p->pool, p->node, p->ehlo};
+        for (size_t k = 0; k < sizeof texts / sizeof texts[0]; k++)
+            mem_free(texts[k]);
     }
     for (unsigned i = 0; i < r->hosts.n; i++) {
         struct host *h = row_at(&r->hosts, i);
@@ -482,7 +513,7 @@ void routes_free(struct routes **rp)
             mem_free((void *)(uintptr_t)h->addresses[k]);
     }
     mem_free(r->routes.rows);
-    mem_free(r->sources.rows);
+    mem_free(r->pools.rows);
     mem_free(r->hosts.rows);
     mem_free(r);
 }
@@ -521,36 +552,35 @@ bool route_any_has_sender(const struct routes *r)
     return r->has_senders;
 }
 
-const char *route_source(const struct routes *r, struct slice sender)
+const struct route_pool_line *route_pool_line(const struct routes *r, unsigned i)
 {
-    if (sender.n == 0 || sender.n > ROUTE_TEXT_MAX || r->sources.n == 0)
-        return NULL;
-    struct buf ascii = {0};
-    idn_ascii_write(sender, &ascii);
-    char *address = lower(buf_slice(&ascii));
-    buf_close(&ascii);
-    const struct source *s = row_find(&r->sources, address);
-    const char *at = strrchr(address, '@');
-    if (!s && at)
-        s = row_find(&r->sources, at);
-    mem_free(address);
-    return s ? s->address : NULL;
+    return i < r->pools.n ? row_at(&r->pools, i) : NULL;
+}
+
+const char *route_pool_of(const struct routes *r, struct slice key)
+{
+    char text[ROUTE_TEXT_MAX + 1];
+    const struct route_pool_line *found = row_find(&r->pools, route_pool_key(key, text));
+    return found ? found->pool : NULL;
+}
+
+bool route_pool_exists(const struct routes *r, struct slice pool)
+{
+    const struct route_pool_line *p;
+    for (unsigned i = 0; (p = route_pool_line(r, i)); i++)
+        if (p->is_address && slice_eq(slice_str(p->pool), pool))
+            return true;
+    return false;
 }
 
 bool route_by_sender(const struct routes *r)
 {
-    return r->sources.n > 0 || r->has_senders;
+    return r->pools.n > 0 || r->has_senders;
 }
 
 void route_sources_each(const struct routes *r, const char *domain, void (*each)(void *arg, const char *address),
                         void *arg)
 {
-    for (unsigned i = 0; i < r->sources.n; i++) {
-        const struct source *s = row_at(&r->sources, i);
-        const char *at = strrchr(s->pattern, '@');
-        if (at && (!domain || strcmp(at + 1, domain) == 0))
-            each(arg, s->address);
-    }
     for (unsigned i = 0; i < r->routes.n; i++) {
         const struct route *t = row_at(&r->routes, i);
         if (t->source && !t->host && (t->pattern[0] != '@' || !domain || strcmp(t->pattern + 1, domain) == 0))

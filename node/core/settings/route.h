@@ -1,4 +1,4 @@
-/* Where mail for a destination goes, and from where: the settings queue.routes, queue.sources and queue.hosts, parsed
+/* Where mail for a destination goes, and from where: the settings queue.routes, queue.pools and queue.hosts, parsed
  * and looked up. Pure. Lines end in a line feed or ";"; "#" begins a comment.
  *
  *   queue.routes   PATTERN key=value …     PATTERN: "example.com" | ".example.com" (below it) | "*" (all others); the
@@ -13,7 +13,7 @@
  *                    family=ipv4|ipv6|any  which addresses of the mail hosts are used
  *                    rate=N                messages an hour by this line, all nodes together
  *                    hold=yes              stays in the queue until the route changes
- *   queue.sources  "@domain ADDRESS" or "user@domain ADDRESS", by sender; wins over the route's
+ *   queue.pools    "ADDRESS pool=NAME [node=NODE] [ehlo=NAME]", "forwards pool=NAME", "bounces pool=NAME"; see pools.h
  *   queue.hosts    "name address[,address …]": connected to without DNS; "192.0.2.1", "192.0.2.1:2525", "[::1]:2525"
  */
 #ifndef NODE_OUTBOUND_QUEUE_PLAN_ROUTE_H
@@ -50,11 +50,19 @@ struct route {
     unsigned rate; /* messages an hour over the whole cluster, all by this line; 0: no limit */
 };
 
+/* A line of queue.pools. */
+struct route_pool_line {
+    char *key; /* a canonical IP address, "forwards", "bounces", or a sender of queue.sources (pools.h) */
+    char *pool;
+    char *node; /* NULL: every node that has the address */
+    char *ehlo; /* NULL: the node's host name */
+    bool is_address;
+};
+
 struct routes;
 
 /* 0, or ERR_INVALID / ERR_TOOBIG with "line N: what, and what to write instead". *r_r is NULL then. */
-int routes_new(struct slice routes, struct slice sources, struct slice hosts, struct routes **r_r,
-               struct err_detail *e);
+int routes_new(struct slice routes, struct slice pools, struct slice hosts, struct routes **r_r, struct err_detail *e);
 void routes_free(struct routes **r);
 
 /* The route of a destination; never NULL: without a match the default one (MX, TLS when offered). Lives as long as r.
@@ -63,10 +71,14 @@ const struct route *route_find(const struct routes *r, struct slice destination)
 /* The route "@domain" of exactly this name, or NULL. */
 const struct route *route_find_sender(const struct routes *r, struct slice domain);
 bool route_any_has_sender(const struct routes *r);
-/* The local address for a sender, or NULL. */
-const char *route_source(const struct routes *r, struct slice sender);
-bool route_by_sender(const struct routes *r); /* some senders have an address of their own */
-/* Each local address that the settings name for direct deliveries of a domain's mail. The domain is in lower case; NULL: any. */
+/* The lines of queue.pools, sorted by key; NULL behind the last. */
+const struct route_pool_line *route_pool_line(const struct routes *r, unsigned i);
+/* The first word of such a line in its one spelling, so that no address is in two pools. Returns out. */
+const char *route_pool_key(struct slice word, char out[ROUTE_TEXT_MAX + 1]);
+const char *route_pool_of(const struct routes *r, struct slice key); /* the pool on that line, or NULL */
+bool route_pool_exists(const struct routes *r, struct slice pool);
+bool route_by_sender(const struct routes *r); /* the route or the source address can depend on the sender */
+/* Each local address that source= names for direct deliveries of a domain's mail. The domain is in lower case; NULL: any. */
 void route_sources_each(const struct routes *r, const char *domain, void (*each)(void *arg, const char *address),
                         void *arg);
 /* Does family= exclude this family from all direct deliveries that use a node's default source address? */
@@ -82,6 +94,7 @@ int route_address(struct slice text, uint16_t port, char *out, size_t n);
 int route_host_split(struct slice text, struct slice *host_r, uint16_t *port, bool *brackets_r);
 int route_tls_parse(struct slice v, enum smtp_tls_policy *tls_r); /* the value of tls=; 0 or ERR_INVALID */
 bool route_is_address(struct slice text);                         /* numeric, no port, no brackets */
+bool route_is_dns_name(struct slice name);                        /* of at least two labels */
 enum route_family route_family_of(const char *address);           /* numeric, in any form that route_address takes */
 
 #endif

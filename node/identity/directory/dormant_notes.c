@@ -17,7 +17,7 @@ enum { SHOWN_MAX = 20 };
 static const char *const commands[][2] = {
     {"postmaster", "settings set N A"},
     {"journal.to", "settings set N A"},
-    {"queue.sources", "settings add N A D"},
+    {"queue.sources", "pool assign A D"},
     {"relay.networks", "settings get N  # then add A to senders= of D"},
     {"catch-all", "domain add O --catch-all A"},
     {"alias", "alias add O A"},

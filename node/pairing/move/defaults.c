@@ -6,8 +6,7 @@
 #include "node/core/cluster/srs_setting.h"
 #include "node/pairing/move/finding.h"
 #include "node/pairing/move/record.h"
-#include "node/core/settings/route.h"
-#include "node/core/settings/settings.h"
+#include "node/core/settings/pools.h"
 #include "store/attributes.h"
 #include "store/domains.h"
 
@@ -107,6 +106,10 @@ json_t *move_defaults(struct store_view *v, struct slice domain)
     }
     for (size_t i = SETTING_COUNT; i < DEFAULTS; i++)
         store_attribute_each(v, owner_cluster(), slice_str(defaults[i].name), NONE, value_add, values);
+    struct routes *routes = pools_load(v);
+    if (routes)
+        json_object_set_new(values, "pools", pools_of_domain(v, routes, domain));
+    routes_free(&routes);
     return values;
 }
 
@@ -213,6 +216,19 @@ static void default_compare(const char *name, const json_t *source, const json_t
         tls_compare(name, values, findings);
 }
 
+/* Assignments move with the domain, and name the target's pools from then on. */
+static void pools_compare(struct store_view *v, json_t *used, json_t *findings)
+{
+    static const struct finding_type missing = {
+        "default", FINDING_LOSS, "the target has no pool of this name, so the outbound mail of its senders will wait"};
+    const char *name;
+    json_t *unused;
+    struct routes *routes = pools_load(v);
+    json_object_foreach(used, name, unused) if (!routes || !route_pool_exists(routes, slice_str(name)))
+        finding_add(findings, missing, slice_str(setting_name(SETTING_QUEUE_POOLS)), slice_str(name));
+    routes_free(&routes);
+}
+
 void move_defaults_compare(struct store_view *v, struct slice domain, json_t *source, json_t *findings)
 {
     const char *name;
@@ -220,5 +236,6 @@ void move_defaults_compare(struct store_view *v, struct slice domain, json_t *so
     json_object_foreach(target, name, value) default_compare(name, source, target, findings);
     json_object_foreach(source, name, value) if (!json_object_get(target, name))
         default_compare(name, source, target, findings);
+    pools_compare(v, json_object_get(source, "pools"), findings);
     json_decref(target);
 }

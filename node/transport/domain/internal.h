@@ -35,8 +35,8 @@ struct mx_probe {
 /* An address that remote servers see our mail come from. */
 struct sender {
     const char *address;
-    const char *host; /* the node's name; NULL: not known */
-    bool unshared;    /* as in domain_source */
+    const char *host;           /* its EHLO name; NULL: not known */
+    bool unshared, for_bounces; /* as in domain_source */
 };
 
 struct domain_check {

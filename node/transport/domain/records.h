@@ -39,7 +39,9 @@ struct domain_record {
 struct domain_source {
     const char *address;
     const char *host; /* in domain_records.hosts: the node whose default it is; NULL: a setting names it */
+    const char *ehlo; /* of a pool's address, or NULL */
     bool unshared;    /* only this domain uses it, so the shared SPF record lacks it */
+    bool for_bounces; /* only mail without a sender uses it, so no domain's SPF record needs it */
 };
 
 #define DOMAIN_BALANCER_HINT                                                                                           \
@@ -68,7 +70,7 @@ struct domain_records {
     struct domain_source sources[DOMAIN_SOURCES_MAX];
     unsigned source_n;
     bool more_sources;        /* than fit here */
-    bool fixed_source;        /* the default route names the source address */
+    bool fixed_source;        /* the default route or the domain's pool names the source address */
     bool excluded[2];         /* IPv4, IPv6: routes exclude the nodes' default addresses of this family */
     const char *smarthost;    /* of the default route, or NULL */
     const char *include;      /* the name of the shared SPF record, or NULL */

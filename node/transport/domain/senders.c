@@ -8,12 +8,12 @@
 
 /* ---- the addresses that mail comes from ---- */
 
-static void sender_add(struct domain_check *c, const char *address, const char *host, bool unshared)
+static void sender_add(struct domain_check *c, struct sender s)
 {
     for (unsigned i = 0; i < c->sender_n; i++)
-        if (strcmp(c->senders[i].address, address) == 0)
+        if (strcmp(c->senders[i].address, s.address) == 0)
             return;
-    c->senders[c->sender_n++] = (struct sender){address, host, unshared};
+    c->senders[c->sender_n++] = s;
 }
 
 static bool is_six(const char *address)
@@ -48,7 +48,7 @@ static void node_senders_add(struct domain_check *c, const struct host *h)
             continue;
         if (is_visible(h, s->address)) {
             known[is_six(s->address)] = true;
-            sender_add(c, s->address, h->name, false);
+            sender_add(c, (struct sender){.address = s->address, .host = h->name});
         } else if (!is_six(s->address) && domain_source_is_private(s->address)) {
             finding_set(
                 finding_new(c, h->name, "SPF", NULL), FINDING_NOTE,
@@ -58,12 +58,12 @@ static void node_senders_add(struct domain_check *c, const struct host *h)
     }
     for (unsigned i = 0; i < h->n; i++)
         if (!known[is_six(h->addresses[i])] && !c->records.excluded[is_six(h->addresses[i])])
-            sender_add(c, h->addresses[i], h->name, false);
+            sender_add(c, (struct sender){.address = h->addresses[i], .host = h->name});
 }
 
-static void configured_sender_add(struct domain_check *c, const char *address, bool unshared)
+static void configured_sender_add(struct domain_check *c, const struct domain_source *s)
 {
-    const char *host = NULL;
+    const char *address = s->address, *host = NULL;
     bool visible = !domain_source_is_private(address);
     for (unsigned i = 0; i < c->host_n; i++) {
         const struct host *h = &c->hosts[i];
@@ -72,7 +72,7 @@ static void configured_sender_add(struct domain_check *c, const char *address, b
             host = h->name;
     }
     if (visible)
-        sender_add(c, address, host, unshared);
+        sender_add(c, (struct sender){address, s->ehlo ? s->ehlo : host, s->unshared, s->for_bounces});
 }
 
 void senders_find(struct domain_check *c)
@@ -87,7 +87,7 @@ void senders_find(struct domain_check *c)
             node_senders_add(c, &c->hosts[i]);
     for (unsigned i = 0; i < r->source_n; i++)
         if (!r->sources[i].host)
-            configured_sender_add(c, r->sources[i].address, r->sources[i].unshared);
+            configured_sender_add(c, &r->sources[i]);
 }
 
 /* ---- SPF, by our own evaluator: for each of them ---- */
@@ -231,7 +231,7 @@ static void spf_got(struct dns_lookup *l, const struct dns_answer *a)
 static void sender_next(struct part *p)
 {
     struct domain_check *c = p->check;
-    while (p == c->shared_spf && p->at < c->sender_n && c->senders[p->at].unshared)
+    while (p->at < c->sender_n && (c->senders[p->at].for_bounces || (p == c->shared_spf && c->senders[p->at].unshared)))
         p->at++;
     if (p->at == c->sender_n) {
         if (p->finding->state != FINDING_WRONG)
@@ -288,7 +288,7 @@ void senders_judge(struct domain_check *c, struct domain_finding *f)
     bool is_evaluated = !is_shared;
     *(is_shared ? &c->shared_spf : &c->own_spf) = p;
     for (unsigned i = 0; i < c->sender_n; i++)
-        is_evaluated |= !c->senders[i].unshared;
+        is_evaluated |= !c->senders[i].unshared && !c->senders[i].for_bounces;
     if (c->records.smarthost || !is_evaluated)
         part_ask(p, DNS_TXT, f->name, smarthost_spf_got);
     else if (c->sender_n)

@@ -1,37 +1,23 @@
 #include "node/transport/domain/topology.h"
 
 #include "base/inside.h"
-#include "node/core/settings/route.h"
+#include "node/core/cluster/srs_setting.h"
+#include "node/core/settings/pools.h"
 #include "node/transport/outbound/queue/plan/sender_route.h"
-#include "node/core/settings/settings.h"
+#include "store/attribute_value.h"
 #include "store/domain_place.h"
+#include "store/domains.h"
 
 #include <arpa/inet.h>
-#include <ctype.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { LABEL_MAX = 63, NAME_TEXT_MAX = 253 };
-
 static const char no_domain[] = "unlisted.invalid"; /* gets only the routes and sources that all domains get */
-
-/* Labels of letters, digits, hyphens and underscores. The last one begins with a letter. */
-static bool is_dns_name(struct slice name)
-{
-    size_t start = 0;
-    for (size_t i = 0; i < name.n; i++) {
-        if (name.p[i] == '.' && i > start)
-            start = i + 1;
-        else if (i - start == LABEL_MAX || !(isalnum(name.p[i]) || name.p[i] == '-' || name.p[i] == '_'))
-            return false;
-    }
-    return name.n <= NAME_TEXT_MAX && start > 0 && start < name.n && isalpha(name.p[start]);
-}
 
 int spf_include_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    if (!is_dns_name(value))
+    if (!route_is_dns_name(value))
         return err_set(e, ERR_INVALID, "%s: expected one DNS name, such as _spf.example.org", name);
     if (store_domain_place(v, value) != DOMAIN_OUTSIDE)
         return err_set(e, ERR_INVALID, "%s: a mail domain has its own SPF record; put _spf. before the name", name);
@@ -83,14 +69,17 @@ void domain_topology_answer(bool proxied, struct asked *a)
 
 void domain_sources_each(struct store_view *v, void (*each)(void *arg, const char *address), void *arg)
 {
-    struct routes *routes;
+    const struct route_pool_line *line;
+    struct routes *routes = pools_load(v);
     char text[INET6_ADDRSTRLEN];
     if (default_source(AF_INET, text)[0])
         each(arg, text);
     if (default_source(AF_INET6, text)[0])
         each(arg, text);
-    if (routes_new(setting_value(v, SETTING_QUEUE_ROUTES), setting_value(v, SETTING_QUEUE_SOURCES), slice_str(""),
-                   &routes, NULL) == 0)
+    for (unsigned i = 0; routes && (line = route_pool_line(routes, i)); i++)
+        if (line->is_address)
+            each(arg, line->key);
+    if (routes)
         route_sources_each(routes, NULL, each, arg);
     routes_free(&routes);
 }
@@ -110,7 +99,8 @@ static void source_add(struct domain_records *r, const char *address, const char
     if (r->source_n == DOMAIN_SOURCES_MAX)
         r->more_sources = true;
     else
-        r->sources[r->source_n++] = (struct domain_source){arena_str(&r->arena, slice_str(canonical)), host, false};
+        r->sources[r->source_n++] =
+            (struct domain_source){.address = arena_str(&r->arena, slice_str(canonical)), .host = host};
 }
 
 static struct slice answer_of(const struct question *q, uint64_t node)
@@ -151,26 +141,50 @@ static void excluded_sources_drop(struct domain_records *r, const struct routes 
     r->source_n = kept;
 }
 
+/* Any pool can forward mail with a sender in the domain of queue.srs, unless forwards have their own. */
+static void pools_add(struct domain_records *r, struct store_view *v, const struct routes *routes, struct slice domain)
+{
+    const struct route_pool_line *line;
+    const struct slice forwards = slice_str(route_pool_of(routes, SLICE_LITERAL("forwards")));
+    const struct slice bounces = slice_str(route_pool_of(routes, SLICE_LITERAL("bounces")));
+    const struct slice srs = srs_setting_word(setting_value(v, SETTING_QUEUE_SRS));
+    json_t *own = pools_of_domain(v, routes, domain);
+    for (unsigned i = 0; (line = route_pool_line(routes, i)); i++) {
+        const bool is_used = json_object_get(own, line->pool) || slice_eq(forwards, slice_str(line->pool)) ||
+                             (forwards.n == 0 && slice_eq(store_domain_primary(v, srs), domain));
+        struct domain_source *s = &r->sources[r->source_n];
+        if (line->is_address && (is_used || slice_eq(bounces, slice_str(line->pool))))
+            source_add(r, line->key, NULL);
+        if (s < r->sources + r->source_n) {
+            s->ehlo = line->ehlo ? arena_str(&r->arena, slice_str(line->ehlo)) : NULL;
+            s->for_bounces = !is_used;
+        }
+    }
+    json_decref(own);
+}
+
 static void routes_read(struct domain_records *r, struct services *s, const char *domain)
 {
     struct store_view *v;
-    struct routes *routes;
-    struct err_detail e;
     if (store_view_open(s->store, &v))
         return;
-    if (routes_new(setting_value(v, SETTING_QUEUE_ROUTES), setting_value(v, SETTING_QUEUE_SOURCES), slice_str(""),
-                   &routes, &e) == 0) {
+    struct routes *routes = pools_load(v);
+    if (routes) {
         const struct route *usual = route_of_sender(routes, v, slice_str(domain));
         if (!usual)
             usual = route_find(routes, slice_str(no_domain));
-        if (usual->host || usual->source)
+        const struct slice primary = store_domain_primary(v, slice_str(domain));
+        const bool has_pool = attribute_value(v, owner_domain(primary), POOL_ATTRIBUTE).n > 0;
+        r->fixed_source = usual->source || has_pool;
+        if (usual->host || r->fixed_source)
             r->source_n = 0; /* the nodes' default addresses are not used */
         excluded_sources_drop(r, routes);
-        r->fixed_source = usual->source != NULL;
         if (usual->host)
             r->smarthost = arena_str(&r->arena, slice_str(usual->host));
-        else
+        if (!usual->host && !has_pool)
             route_sources_each(routes, domain, configured_source_add, r);
+        if (!usual->host)
+            pools_add(r, v, routes, primary);
         routes_free(&routes);
     }
     store_view_close(&v);
@@ -269,7 +283,7 @@ static void outbound_add(struct domain_records *r, enum record_kind kind, const 
     buf_append_str(&text, "v=spf1");
     for (unsigned i = 0; i < r->source_n; i++) {
         const struct domain_source *s = &r->sources[i];
-        if (is_listed(r, i) || (includes && !s->unshared))
+        if (is_listed(r, i) || s->for_bounces || (includes && !s->unshared))
             continue;
         if (!domain_source_is_private(s->address)) {
             buf_printf(&text, " ip%c:%s", strchr(s->address, ':') ? '6' : '4', s->address);
@@ -357,7 +371,8 @@ static void hosts_spf_add(struct domain_records *r, struct services *s)
     struct store_view *v;
     if (store_view_open(s->store, &v))
         return;
-    bool has_other_sources = r->smarthost || r->fixed_source || setting_value(v, SETTING_QUEUE_SOURCES).n > 0;
+    bool has_other_sources =
+        r->smarthost || r->fixed_source || setting_value(v, SETTING_QUEUE_POOLS).n > 0 || pools_old_sources(v).n > 0;
     for (unsigned i = 0; i < r->source_n; i++)
         has_other_sources = has_other_sources || !r->sources[i].host;
     for (unsigned i = 0; i < r->host_n; i++) {
@@ -365,6 +380,15 @@ static void hosts_spf_add(struct domain_records *r, struct services *s)
         if (!r->no_deliveries[i] && strchr(host, '.') && senders_count(r, host, i) == 0 &&
             !is_same_host(r->include, host) && store_domain_place(v, slice_str(host)) == DOMAIN_OUTSIDE)
             host_spf_add(r, host, has_other_sources || senders_count(r, host, r->host_n) > 1);
+    }
+    for (unsigned i = 0; i < r->source_n; i++) {
+        const char *ehlo = r->sources[i].ehlo;
+        bool is_new = ehlo && !domain_source_is_private(r->sources[i].address) &&
+                      store_domain_place(v, slice_str(ehlo)) == DOMAIN_OUTSIDE;
+        for (unsigned k = 0; is_new && k < r->n; k++)
+            is_new = r->list[k].kind == RECORD_NOTE || !is_same_host(r->list[k].name, ehlo);
+        if (is_new)
+            host_spf_add(r, ehlo, true);
     }
     store_view_close(&v);
 }

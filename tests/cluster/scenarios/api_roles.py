@@ -32,6 +32,7 @@ GONE, NO_DOMAIN, NO_NODE = {"address": "$gone"}, {"name": "none.example"}, {"nam
 EXPECTED = {
     "probe": ("A", {}),
     "balancer status": ("A", {}),
+    "pool list": ("A", {}), "pool senders": ("A", {}), "pool assign": ("", {"sender": "none.example", "pool": "none"}),
     "checklist": ("A", {"domains": 0}),
     "status": ("A", {}), "cluster health": ("A", {}), "health events": ("A", {}), "verify": ("A", {}), "upgrade": ("A", {}),
     "alert list": ("A", {}), "alert test": ("", {}), "alert silence": ("", {"duration": "0"}),

@@ -144,7 +144,8 @@ def spf_is_shared(dns, node, domain, net):
         check(f"{rows[domain]['state']} {rows[shared]['state']}" == states and
               rows[domain]["write"] == (proposed and f'{domain}. IN TXT "{proposed}"'), f"{own}, {common}: {rows}")
 
-    node.ctl("settings", "set", f"spf.include={shared}", "queue.routes=", "queue.sources=")
+    node.ctl("settings", "set", f"spf.include={shared}", "queue.routes=")
+    node.ctl("pool", "assign", f"pooled@{domain}", "none")
     dns.records["node1.example"] = [("A", f"{net}1")]
     own, common = printed()[domain], printed()[shared]
     check(own == f"v=spf1 include:{shared} -all" and " mx" not in common, printed())
@@ -157,7 +158,7 @@ def spf_is_shared(dns, node, domain, net):
     dns.records["other.example"] = [("A", "203.0.113.1")]
     full = " a:other.example" * 10 + " ~all"
     expect("v=spf1" + full, common, "wrong right", f"v=spf1 ip4:{net}1 ip4:{net}2 ip4:{net}3{full}")
-    node.ctl("settings", "set", "queue.sources", f"@{domain} 192.0.2.77")
+    node.ctl("pool", "assign", domain, "own")
     check(printed() == {domain: f"v=spf1 ip4:192.0.2.77 include:{shared} -all", shared: common}, printed())
     expect(own, common, "wrong right", printed()[domain])
     node.ctl("settings", "set", "queue.routes", "* host=[smarthost.example]")
@@ -212,7 +213,9 @@ def records_fit(t, dns, node, balancer):
     dns.records[domain] = kept
     dns.records[domain].append(("MX", 10, "node2.example"))
     expect("SMTP", "wrong", "only through the load balancer")
-    node.ctl("settings", "set", "queue.sources", f"@{domain} 192.0.2.77")
+    node.ctl("settings", "set", "queue.pools", "192.0.2.77 pool=own")
+    node.ctl("alias", "add", f"pooled@{domain}", "x@far.example")
+    node.ctl("pool", "assign", f"pooled@{domain}", "own")
     expect("SPF", "wrong", "192.0.2.77")
     expect("PTR", "missing", "192.0.2.77")
     publish()

@@ -155,7 +155,7 @@ def settings(p):
                               ("notice_after", "soon", "4h"), ("destination_max", "few", "number"), ("rate", "many", "recipients"),
                               ("sender", "all", "own or any"), ("routes", "a.example tls=perhaps", "line 1: tls=perhaps"),
                               ("routes", "a.example\nb.example user=x", "line 2: user= and password="),
-                              ("routes", "a.example\na.example", "duplicate entry"), ("sources", "example.sg 1.2.3.4", "@domain ADDRESS"),
+                              ("routes", "a.example\na.example", "duplicate entry"), ("pools", "example.sg pool=a", "an IP address"),
                               ("hosts", "a.example somewhere", "addresses"), ("nonsense", "1", "queue.nonsense")):
         p.fails(p.b, "settings", "set", "queue." + name, value, like=like)
         p.fails(p.b, "settings", "set", "queue." + name, value, "--json", like=like)
@@ -166,12 +166,14 @@ def routes(p):
           ".relayed.example host=smart.example tls=require user=us password=wrong\n"
           "misnamed.example host=other.example tls=verify\n"
           "first.example host=wrapped.example tls=wrapped\nnotls.example host=good.example tls=require\nheld.example hold=yes\n")
-    p.set("queue.sources", "@example.sg 127.0.0.9")
+    p.set("queue.pools", "127.0.0.9 pool=own")
+    p.a.ctl("pool", "assign", "example.sg", "own")
     p.send("routed", "x@relayed.example")
     arrival = p.arrives(p.smart, "routed")
     check(arrival.tls and arrival.user == "us", f"smarthost: TLS {arrival.tls}, user {arrival.user}")
     check(arrival.peer == "127.0.0.9", f"the source address is {arrival.peer}")
-    p.set("queue.sources", "")
+    p.a.ctl("pool", "assign", "example.sg", "none")
+    p.set("queue.pools", "")
     p.send("wrapped", "x@first.example")
     check(p.arrives(p.wrapped, "wrapped").peer == "::1", "TLS from the first byte, over IPv6")
     for name, to, like in (("password", "x@sub.relayed.example", "535"), ("misnamed", "x@misnamed.example", "(?i)certificate|tls|verif"),

@@ -246,6 +246,12 @@ def queue(api):
         api.call(f"queue {verb}", ids=[str(row["id"])])
     api.call("queue flush")
     api.call("queue cancel", all=True)
+    api.call("settings add", name="queue.pools", entries=["127.0.0.1", "pool=own"])
+    api.call("pool assign", sender=ANN, pool="own")
+    rows(api, "pool list", "addresses")
+    rows(api, "pool senders", "senders")
+    api.call("pool assign", sender=ANN, pool="none")
+    api.call("settings set", name="queue.pools", value="")
 
 
 def identity(t, api):

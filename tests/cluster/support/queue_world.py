@@ -15,7 +15,7 @@ LARGE = 300_000  # too large to be attached to a report
 class World:
     """Local domains have a postmaster `boss`. The remote host refuses gone@, defers later@ and accepts all others."""
 
-    def __init__(self, t, nodes=3, settings=()):
+    def __init__(self, t, nodes=3, settings=(), **how):
         self.keys = dkim_keys()[:1]
         records = {"spf.example": [("TXT", "v=spf1 ip4:127.0.0.0/8 -all")]}
         for domain in ("dkim.example", "other.example"):
@@ -24,7 +24,7 @@ class World:
         self.replies = {"gone": "550 5.1.1 no such user", "later": "450 4.2.0 later"}
         self.remote = Sink("far.example", keep=True, behaviour=Behaviour(rcpt=lambda a: self.replies.get(a.split("@")[0])))
         t.cleanups += [dns.end, self.remote.end]
-        self.cluster = t.cluster(nodes=nodes, settings=[f"queue.resolvers={dns.address}", *settings])
+        self.cluster = t.cluster(nodes=nodes, settings=[f"queue.resolvers={dns.address}", *settings], **how)
         self.node = self.cluster.nodes[0]
         self.ctl = self.node.ctl
         self.set("check.trusted", "none")

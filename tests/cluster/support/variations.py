@@ -45,7 +45,7 @@ SETTING_TEXTS = {
     "journal.to": [READER], "journal.of": [READER, DOMAIN, "none"], "leader.prefer": ["node3"], "logins.domain": [DOMAIN],
     "mta_sts": ["testing mail.example", "enforce mail.example"], "network.except": ["127.0.0.0/8"], "postmaster": [READER],
     "probe.except": ["node1", "node1 node2 node3"], "quota.text": ["Full\n{{percent}}"], "queue.lifetime": ["1h", "365d"],
-    "queue.schedule": ["1s", "365d"], "queue.routes": ["* tls=verify"], "queue.sources": [f"@{DOMAIN} 127.0.0.1"],
+    "queue.schedule": ["1s", "365d"], "queue.routes": ["* tls=verify"], "queue.pools": ["127.0.0.1 pool=own"],
     "queue.hosts": ["far.example 127.0.0.1:2525"], "queue.warmup": ["node1.example 2025-01-01"], "uptime.target": ["90", "99.999"],
     "recipient_delimiter": ["+-", "none"],
 }

@@ -173,8 +173,6 @@ static void test_settings(void **state)
         {"queue.private", "1", ERR_INVALID},
         {"queue.routes", "* host=[192.0.2.1]:2525", 0},
         {"queue.routes", "* host=", ERR_INVALID},
-        {"queue.sources", "@example.com 192.0.2.1", 0},
-        {"queue.sources", "example.com 192.0.2.1", ERR_INVALID},
         {"queue.hosts", "mx.example.com 127.0.0.1:2525,[::1]:2525", 0},
         {"queue.hosts", "mx.example.com nowhere", ERR_INVALID},
         {"queue.warmup", "mail4.example.org 2026-12-22 500; 192.0.2.7 2026-12-24", 0},

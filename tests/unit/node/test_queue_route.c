@@ -1,4 +1,4 @@
-/* Routes, sources, static hosts: what is understood, what is refused, what wins. */
+/* Routes, pools, static hosts: what is understood, what is refused, what wins. */
 #include "node/core/settings/route.h"
 
 #include <setjmp.h>
@@ -7,11 +7,11 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-static struct routes *make(const char *routes, const char *sources, const char *hosts)
+static struct routes *make(const char *routes, const char *pools, const char *hosts)
 {
     struct routes *r;
     struct err_detail e = {{0}};
-    if (routes_new(slice_str(routes), slice_str(sources), slice_str(hosts), &r, &e))
+    if (routes_new(slice_str(routes), slice_str(pools), slice_str(hosts), &r, &e))
         fail_msg("%s", e.text);
     return r;
 }
@@ -24,7 +24,7 @@ static void test_default(void **state)
     assert_null(t->host);
     assert_int_equal(t->tls, SMTP_TLS_MAY);
     assert_false(t->hold);
-    assert_null(route_source(r, SLICE_LITERAL("a@example.com")));
+    assert_null(route_pool_line(r, 0));
     routes_free(&r);
     assert_null(r);
 }
@@ -126,7 +126,7 @@ static void test_refused(void **state)
 {
     (void)state;
     static const struct {
-        const char *routes, *sources, *hosts, *says;
+        const char *routes, *pools, *hosts, *says;
     } table[] = {
         {"\nexample.com nonsense", "", "", "queue.routes, line 2: nonsense: expected key=value"},
         {"a colour=red", "", "", "unknown key colour"},
@@ -157,9 +157,14 @@ static void test_refused(void **state)
         {"host=x", "", "", "expected a domain"},
         {". host=x", "", "", "expected a domain"},
         {"a host=x\nA host=y", "", "", "duplicate entry"},
-        {"", "example.com 192.0.2.1", "", "queue.sources, line 1"},
-        {"", "@example.com", "", "local IP address"},
-        {"", "@example.com 192.0.2.1 x", "", "local IP address"},
+        {"", "example.com pool=a", "", "queue.pools, line 1"},
+        {"", "192.0.2.1", "", "expected pool=NAME"},
+        {"", "192.0.2.1 pool=none", "", "expected pool=NAME"},
+        {"", "192.0.2.1 pool=A", "", "lower-case"},
+        {"", "192.0.2.1 pool=a pool=b", "", "at most one"},
+        {"", "192.0.2.1 pool=a ehlo=host", "", "expected a host name"},
+        {"", "bounces pool=a node=n1", "", "for an address"},
+        {"", "2001:db8::1 pool=a; 2001:DB8:0::1 pool=b", "", "duplicate entry"},
         {"", "", "mx", "expected an IP address"},
         {"", "", "mx 192.0.2.1:x", "expected IP addresses"},
         {"", "", "mx other.example", "expected IP addresses"},
@@ -171,23 +176,27 @@ static void test_refused(void **state)
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         struct routes *r;
         struct err_detail e = {{0}};
-        int rc = routes_new(slice_str(table[i].routes), slice_str(table[i].sources), slice_str(table[i].hosts), &r, &e);
+        int rc = routes_new(slice_str(table[i].routes), slice_str(table[i].pools), slice_str(table[i].hosts), &r, &e);
         if (rc != ERR_INVALID || !strstr(e.text, table[i].says))
             fail_msg("%zu: %d \"%s\" lacks \"%s\"", i, rc, e.text, table[i].says);
         assert_null(r);
     }
 }
 
-static void test_sources_and_hosts(void **state)
+static void test_pools_and_hosts(void **state)
 {
     (void)state;
-    struct routes *r = make("", "@example.com 192.0.2.1\nBoss@example.com 2001:db8::2\n",
+    struct routes *r = make("", "192.0.2.1 pool=a node=n1 ehlo=Out.example\n2001:DB8::2 pool=b\nbounces pool=c\n",
                             "MX.example.com 127.0.0.1:2525, [::1]:2526\nbare 192.0.2.7\n");
     const char *const *a;
-    assert_string_equal(route_source(r, SLICE_LITERAL("a@EXAMPLE.com")), "192.0.2.1");
-    assert_string_equal(route_source(r, SLICE_LITERAL("boss@example.com")), "2001:db8::2");
-    assert_null(route_source(r, SLICE_LITERAL("a@x.example.com")));
-    assert_null(route_source(r, SLICE_LITERAL("")));
+    assert_string_equal(route_pool_line(r, 0)->node, "n1");
+    assert_string_equal(route_pool_line(r, 0)->ehlo, "out.example");
+    assert_null(route_pool_line(r, 3));
+    assert_string_equal(route_pool_of(r, SLICE_LITERAL("2001:db8:0::2")), "b");
+    assert_string_equal(route_pool_of(r, SLICE_LITERAL("bounces")), "c");
+    assert_null(route_pool_of(r, SLICE_LITERAL("")));
+    assert_true(route_pool_exists(r, SLICE_LITERAL("a")));
+    assert_false(route_pool_exists(r, SLICE_LITERAL("c")));
     assert_int_equal(route_host(r, SLICE_LITERAL("mx.EXAMPLE.com"), &a), 2);
     assert_string_equal(a[0], "127.0.0.1:2525");
     assert_string_equal(a[1], "[::1]:2526");
@@ -222,7 +231,7 @@ static void test_address(void **state)
     assert_int_equal(route_address(SLICE_LITERAL("192.0.2.1"), 25, tiny, sizeof tiny), ERR_INVALID);
 }
 
-/* `others` is given both as sources and as hosts. A refusal must have a reason and no result. */
+/* `others` is given both as pools and as hosts. A refusal must have a reason and no result. */
 static bool is_understood(const char *routes, const char *others)
 {
     struct routes *r;
@@ -259,9 +268,8 @@ static void test_prefixes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_default),  cmocka_unit_test(test_match),
-        cmocka_unit_test(test_keys),     cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_address),  cmocka_unit_test(test_sources_and_hosts),
+        cmocka_unit_test(test_default),  cmocka_unit_test(test_match),           cmocka_unit_test(test_keys),
+        cmocka_unit_test(test_refused),  cmocka_unit_test(test_address),         cmocka_unit_test(test_pools_and_hosts),
         cmocka_unit_test(test_prefixes), cmocka_unit_test(test_family_excluded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -28,6 +28,7 @@ static const char *const harmless[] = {
     "import", "user export", "calendar import", "calendar export", "contacts import", "contacts export",
     "leader transfer", "node add", "node readdress", "node role", "node undrain", "node read-only off", "node read-only on",
     "pair accept", "pair invite",
+    "pool assign",
     "crash clear", "junk list", "junk release", "mail search", "phishing report", "trace",
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",

@@ -21,7 +21,7 @@
 static const char moved_attributes[] =
     "name shared-mailbox activity protocol.* room room.before-removal room.vacated app-passwords app-password-policy "
     "totp "
-    "web.history "
+    "web.history pool "
     "credentials.revoked role-change login-networks network-refusal password-refusal "
     "directory.failed-binds secured secured.findings secured.item/* directory.id directory.password-stamp "
     "directory.state "

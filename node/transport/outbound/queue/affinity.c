@@ -1,15 +1,19 @@
 #include "node/transport/outbound/queue/affinity.h"
 
+#include "node/transport/outbound/queue/deliver/attempt.h"
 #include "node/transport/outbound/queue/deliver/refusal.h"
 
 #include <stdio.h>
 
 enum {
     GRACE_MS = 10000, /* after the due time */
-    GUESSES_MAX = 3,  /* attempts after which a reply must name greylisting, as another node may have better luck */
+    /* After this time any node leases a pool's leg and gives it back, which lets the mail behind it pass. */
+    POOL_GRACE_MS = 30000,
+    GUESSES_MAX = 3, /* attempts after which a reply must name greylisting, as another node may have better luck */
 };
 
 struct search {
+    struct ground *ground;
     struct store_view *view;
     uint64_t node;
     int64_t now_ms;
@@ -47,7 +51,8 @@ static bool belongs_to_another(struct search *s, const struct store_queue_leg *l
         store_queue_attempt_each(s->view, l->item, l->leg, attempt_take, s);
     if (s->last.address.n > 0 && s->last.node != s->node)
         store_queue_reply_each(s->view, l->item, l->leg, s->last.attempt, reply_look, s);
-    return s->is_greylisted;
+    return s->is_greylisted ||
+           (s->now_ms - l->due_ms < POOL_GRACE_MS && attempt_is_for_other_node(s->ground, s->view, l));
 }
 
 static bool leg_count(void *arg, const struct store_queue_leg *l)
@@ -56,9 +61,10 @@ static bool leg_count(void *arg, const struct store_queue_leg *l)
     return l->due_ms <= s->now_ms && !belongs_to_another(s, l) && ++s->n < s->most;
 }
 
-unsigned affinity_leasable(struct store_view *v, struct slice destination, uint64_t node, int64_t now_ms, unsigned most)
+unsigned affinity_leasable(struct ground *g, struct store_view *v, struct slice destination, int64_t now_ms,
+                           unsigned most)
 {
-    struct search s = {.view = v, .node = node, .now_ms = now_ms, .most = most};
+    struct search s = {.ground = g, .view = v, .node = atomic_load(&g->node), .now_ms = now_ms, .most = most};
     if (most > 0)
         store_queue_waiting_each(v, destination, leg_count, &s);
     return s.n;

@@ -86,7 +86,7 @@ static uint64_t uncapped(const struct look *l, const struct store_queue_destinat
     struct ground *g = l->leases->ground;
     struct caps c;
     int64_t wait;
-    caps_find(&c, g, r, route_by_sender(g->plan.settings.routes) ? NULL : r->source ? r->source : g->hostname);
+    caps_find(&c, g, r, route_by_sender(g->plan.settings.routes) ? NULL : r->source ? r->source : g->hostname, NULL);
     uint64_t left = caps_left(&c, g, &wait);
     if (left == 0)
         caps_hold(g, d->name, d->first_due_ms);
@@ -115,7 +115,7 @@ static bool look_at(void *arg, const struct store_queue_destination *d)
     if (route->hold && !destination_is_delayed(d->name))
         return looked(l, d);
     unsigned place = queue_room_place(d->name), want = wanted_of(l, d, route, place);
-    const unsigned leasable = affinity_leasable(l->v, d->name, atomic_load(&x->ground->node), l->now_ms, want);
+    const unsigned leasable = affinity_leasable(x->ground, l->v, d->name, l->now_ms, want);
     if (leasable > 0)
         want_add(l, d->name, place, leasable);
     else if (want > 0)

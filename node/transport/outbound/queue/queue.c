@@ -274,6 +274,16 @@ void queue_send_direct(struct queue *q, struct direct_mail *m)
     direct_submit(&q->dispatch.deliveries, m);
 }
 
+bool queue_sends(const struct queue *q)
+{
+    return q->ground.plan.deliveries_max > 0 && atomic_load(&q->ground.ready) && !atomic_load(&q->drain_wanted);
+}
+
+void queue_pool_serve(struct queue *q, struct slice pool)
+{
+    ground_pool_serve(&q->ground, pool);
+}
+
 int64_t queue_lifetime_ms(struct queue *q)
 {
     return atomic_load(&q->ground.plan.lifetime_ms);

@@ -101,6 +101,10 @@ struct direct_mail;
 /* Sends a message without queueing it (deliver/direct.h). Any thread, before queue_stop. */
 void queue_send_direct(struct queue *q, struct direct_mail *m);
 
+bool queue_sends(const struct queue *q); /* this node takes outbound mail now. Any thread */
+/* Some node can send for this pool; repeat it every few seconds. Any thread. */
+void queue_pool_serve(struct queue *q, struct slice pool);
+
 /* How long mail is tried (setting queue.lifetime, as the queue's thread saw it last). Any thread. */
 int64_t queue_lifetime_ms(struct queue *q);
 

@@ -3,7 +3,10 @@
 #include "base/arena_take.h"
 #include "base/clock.h"
 #include "base/domain_part.h"
+#include "base/hash.h"
+#include "node/core/settings/pools.h"
 #include "node/transport/outbound/forward.h"
+#include "node/transport/outbound/queue/deliver/caps.h"
 #include "node/transport/outbound/queue/deliver/notice_route.h"
 #include "node/transport/outbound/queue/plan/destination.h"
 #include "node/transport/outbound/queue/plan/sender_route.h"
@@ -20,6 +23,8 @@
 #include "store/old_server.h"
 #include "store/clock_gap.h"
 #include "store/queue_handover.h"
+#include "store/safe_defaults.h"
+#include "store/waiting.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -174,14 +179,6 @@ static bool is_sender_authenticated(const struct attempt *a)
     if (attempt_is_redirect(a))
         return a->i.flags & QUEUE_RELAYED;
     return !(a->mail.recipients[0].notify & QUEUE_NOTIFY_NEVER);
-}
-
-/* A forged sender must not select its domain's IP address. */
-static struct slice source_sender_of(const struct attempt *a, struct store_view *v)
-{
-    bool may_be_forged =
-        attempt_is_forward(a) && !is_sender_authenticated(a) && forward_sender_is_local(v, a->i.sender);
-    return is_from_sieve(a) || may_be_forged ? a->aliases[0] : a->i.sender;
 }
 
 /* Aliases of several domains can share a transaction, and an SRS address is valid in every domain: no one answers for those. */
@@ -375,6 +372,77 @@ static void redirect_mark(struct attempt *a)
     a->redirect_field = arena_take(&a->arena, &field);
 }
 
+/* ---- its pool ---- */
+
+/* A forward goes by its forwarder, so that a forged sender cannot select a domain's pool. */
+static struct slice pool_find(struct attempt *a, struct store_view *v)
+{
+    const struct routes *routes = a->ground->plan.settings.routes;
+    if (a->mail.n == 0 || a->cluster || attempt_is_for_old_server(a) || (a->i.flags & (QUEUE_LOCAL | QUEUE_DELAYED)) ||
+        slice_istarts(a->destination, SLICE_LITERAL(WAITING_PREFIX)))
+        return SLICE_LITERAL("");
+    const bool is_forward = attempt_is_forward(a);
+    const bool is_bounce =
+        !a->i.account && (a->i.flags & (QUEUE_NOTICE | QUEUE_JOURNAL | QUEUE_REPORT)) == QUEUE_NOTICE;
+    const char *own = route_pool_of(routes, slice_str(is_forward ? "forwards" : is_bounce ? "bounces" : ""));
+    if (own)
+        return slice_str(own);
+    const bool by_forwarder =
+        is_forward && (forward_sender_is_local(v, a->i.sender) ? !is_sender_authenticated(a)
+                                                               : store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS);
+    return pool_of_sender(v, routes, &a->arena, is_from_sieve(a) || by_forwarder ? a->aliases[0] : a->i.sender,
+                          a->i.account);
+}
+
+/* A message keeps its address in each attempt, for greylisting. An address that has used up its warm-up limit comes last. */
+static uint64_t source_rank(const struct attempt *a, const char *address)
+{
+    struct caps caps;
+    int64_t wait_ms;
+    caps_find(&caps, a->ground, &(struct route){0}, address, NULL);
+    const uint64_t both[] = {a->item, checksum64(slice_str(address))};
+    return caps_left(&caps, a->ground, &wait_ms) ? checksum64(slice_make(both, sizeof both)) | 1 : 0;
+}
+
+void attempt_pool_set(struct attempt *a, struct store_view *v, struct slice pool)
+{
+    const struct route_pool_line *line;
+    struct store_member self;
+    a->pool = arena_copy(&a->arena, pool);
+    if (pool.n == 0 || store_member_get(v, atomic_load(&a->ground->node), &self) != 0)
+        return;
+    for (unsigned i = 0; (line = route_pool_line(a->ground->plan.settings.routes, i)); i++) {
+        if (!slice_eq(slice_str(line->pool), pool) || !pool_address_is_here(line, self.name))
+            continue;
+        struct attempt_source *s = &a->sources[route_family_of(line->key)];
+        if (!s->address || source_rank(a, line->key) > source_rank(a, s->address))
+            *s = (struct attempt_source){arena_str(&a->arena, slice_str(line->key)),
+                                         line->ehlo ? arena_str(&a->arena, slice_str(line->ehlo)) : NULL};
+    }
+}
+
+bool attempt_lacks_source(const struct attempt *a)
+{
+    return a->pool.n > 0 && !a->sources[ROUTE_IPV4].address && !a->sources[ROUTE_IPV6].address;
+}
+
+bool attempt_is_for_other_node(struct ground *g, struct store_view *v, const struct store_queue_leg *l)
+{
+    struct attempt a;
+    struct store_queue_item i;
+    if (!route_pool_line(g->plan.settings.routes, 0) || store_queue_item(v, l->item, &i) != 0)
+        return false;
+    attempt_init(&a, g, l->item, l->leg, 0);
+    item_copy(&a, v, &i);
+    leg_copy(&a, v, l);
+    cluster_load(&a, v);
+    attempt_old_server_load(&a, v);
+    attempt_pool_set(&a, v, pool_find(&a, v));
+    const bool is_for_other = attempt_lacks_source(&a) && ground_pool_is_served(g, a.pool);
+    attempt_close(&a);
+    return is_for_other;
+}
+
 /* ---- its lease ---- */
 
 static bool leg_find(const struct attempt *a, struct store_view *v, struct store_queue_leg *l)
@@ -402,7 +470,7 @@ enum attempt_lease attempt_load(struct attempt *a)
         if (pair_any(a->ground->services) || (i.flags & QUEUE_ADOPTED))
             a->domain = store_queue_domain(v, &a->arena, a->item, a->leg);
         attempt_old_server_load(a, v);
-        a->source_sender = source_sender_of(a, v);
+        attempt_pool_set(a, v, pool_find(a, v));
         owner_load(a, v);
         if (attempt_is_redirect(a))
             redirect_mark(a);

@@ -36,7 +36,6 @@ struct attempt {
     uint32_t *places;             /* of its recipients in the leg */
     struct slice *aliases;        /* of its recipients: store_queue_recipient.alias */
     struct attempt_mask *masks;   /* of its recipients */
-    struct slice source_sender;   /* selects the local IP address (queue.sources) */
     struct slice owner;           /* the local address that answers for it, and selects a route; may be empty */
     struct slice sender_route;    /* the pattern of that route; empty: none */
     struct slice redirect_field;  /* of a redirect: the header field that goes before the message */
@@ -45,6 +44,11 @@ struct attempt {
     uint64_t cluster;    /* the paired cluster that has the destination, PAIR_SELF if that has moved here, or 0 */
     struct slice domain; /* store_queue_domain; empty in a cluster that is not paired */
     struct slice old_server_field; /* with one: the header field by which a loop is detected */
+
+    struct slice pool; /* of sending addresses; empty: none */
+    struct attempt_source {
+        const char *address, *ehlo; /* NULL: this node has none of the family; its host name */
+    } sources[ROUTE_FAMILIES];      /* the pool's */
 
     const char *host, *address; /* the last one tried; "" before */
     char tls[128];              /* its connection's, as queue_conn_tls */
@@ -68,6 +72,11 @@ enum attempt_lease {
 enum attempt_lease attempt_load(struct attempt *a);
 /* The part of it that reads the old server of the destination. */
 void attempt_old_server_load(struct attempt *a, struct store_view *v);
+/* Sets the pool, and chooses this node's addresses in it. */
+void attempt_pool_set(struct attempt *a, struct store_view *v, struct slice pool);
+bool attempt_lacks_source(const struct attempt *a); /* it has a pool, of which this node has no address */
+/* Is the leg in a pool that only other nodes can send for now? */
+bool attempt_is_for_other_node(struct ground *g, struct store_view *v, const struct store_queue_leg *l);
 void attempt_load_direct(struct attempt *a, struct slice recipient,
                          struct slice message); /* the same, without an item */
 bool attempt_must_stop(const struct attempt *a);

@@ -14,14 +14,20 @@ static void add(struct caps *c, struct price price, const char *name)
     c->n++;
 }
 
-void caps_find(struct caps *c, const struct ground *g, const struct route *r, const char *source)
+static void warmup_add(struct caps *c, const struct ground *g, const char *source)
 {
     unsigned today = source ? warmup_today(&g->plan.settings.warmups, source, ground_clock_ms(g)) : 0;
+    if (today)
+        add(c, price_limit(BY_SOURCE, today, DAY_MS), source);
+}
+
+void caps_find(struct caps *c, const struct ground *g, const struct route *r, const char *source, const char *other)
+{
     *c = (struct caps){.n = 0};
     if (r->rate)
         add(c, price_limit(BY_ROUTE, r->rate, HOUR_MS), r->pattern);
-    if (today)
-        add(c, price_limit(BY_SOURCE, today, DAY_MS), source);
+    warmup_add(c, g, source);
+    warmup_add(c, g, other);
 }
 
 uint64_t caps_left(const struct caps *c, const struct ground *g, int64_t *wait_ms_r)

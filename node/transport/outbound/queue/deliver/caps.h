@@ -11,13 +11,13 @@ enum { CAPS_LATE_MS = 10 * 60 * 1000 }; /* so late by a cap, mail is worth an ad
 
 /* Those of a message. Stays where it is, as it points into itself. */
 struct caps {
-    struct price prices[2];
-    struct payment payments[2];
+    struct price prices[3];
+    struct payment payments[3];
     unsigned n;
     bool paid;
 };
-/* source: the node's hostname, or the address that it goes out from; NULL: not known yet. */
-void caps_find(struct caps *c, const struct ground *g, const struct route *r, const char *source);
+/* source: the node's hostname, or the address that it goes out from; NULL: not known yet. other: one of the other family that it may use. */
+void caps_find(struct caps *c, const struct ground *g, const struct route *r, const char *source, const char *other);
 /* So many messages may go now; and when it is none, the next one in *wait_ms_r. */
 uint64_t caps_left(const struct caps *c, const struct ground *g, int64_t *wait_ms_r);
 /* One more goes, if it may. */

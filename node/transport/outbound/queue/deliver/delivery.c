@@ -21,12 +21,16 @@
 #include "store/queue_handover.h"
 #include "store/reference.h"
 
+#include <stdlib.h>
+
 enum {
     TOUCH_WAIT_MS = 3000, /* a delivery waits that long for touch */
     CAPPED_MS = 60000,    /* and so long at least when no more may go out */
     DELAYED_AGAIN_MS = 1000,
     STOPPED_AGAIN_MS = 1000, /* by then its account is stopped, and the next lease holds it */
-    CROWDED_MS = 30000,      /* how long an attempt goes on after its first "too many connections" */
+    NO_SOURCE_MIN_MS = 2000,
+    NO_SOURCE_MAX_MS = 300000,
+    CROWDED_MS = 30000, /* how long an attempt goes on after its first "too many connections" */
     /* A crash repeats uncommitted deliveries, so no transaction begins later than this after the first one. */
     UNCOMMITTED_MS = 10000,
 };
@@ -231,6 +235,7 @@ static void connect_host(struct delivery *d, bool fresh)
     const struct route *r = &d->target.route;
     struct pool_key key = {.address = d->attempt.address,
                            .source = d->target.source,
+                           .ehlo = d->target.ehlo,
                            .name = d->target.known_as,
                            .user = r->user,
                            .password = r->password,
@@ -703,10 +708,12 @@ static void cap_reached(struct delivery *d)
 static bool cap_take(struct delivery *d, const struct route *r)
 {
     struct ground *g = d->all->ground;
-    const char *source = route_source(g->plan.settings.routes, d->attempt.source_sender);
-    if (!source)
-        source = attempt_route(&d->attempt)->source;
-    caps_find(&d->caps, g, r, source ? source : g->hostname);
+    const struct attempt_source *pool = d->attempt.sources;
+    const char *source = attempt_route(&d->attempt)->source;
+    if (d->attempt.pool.n > 0)
+        caps_find(&d->caps, g, r, pool[ROUTE_IPV4].address, pool[ROUTE_IPV6].address);
+    else
+        caps_find(&d->caps, g, r, source ? source : g->hostname, NULL);
     return caps_take(&d->caps, g);
 }
 
@@ -717,6 +724,23 @@ static void settle_untried(struct delivery *d, enum smtp_outcome_kind kind, cons
     outcome_set(&o, kind, enhanced, "%s", text);
     rcpt_batch_init(&d->batch, &d->attempt);
     settle_all(d, &o);
+}
+
+/* The mail goes to a node that has an address of its pool. While none has, it waits for half its age, and expires as usual. */
+static void source_wait(struct delivery *d)
+{
+    struct attempt *a = &d->attempt;
+    struct smtp_outcome o;
+    if (ground_pool_is_served(a->ground, a->pool)) {
+        give_back_for(d, 0);
+        return;
+    }
+    const int64_t wait = NO_SOURCE_MIN_MS + llabs(ground_time_ms(a->ground) - a->i.received_ms) / 2;
+    outcome_set(&o, SMTP_DEFERRED, "4.3.5", "no node can send from an address of the pool %.*s", (int)a->pool.n,
+                (const char *)a->pool.p);
+    outages_pool_unserved(d->all->outages, a->pool);
+    rcpt_batch_init(&d->batch, a);
+    pause_settle(d, wait < NO_SOURCE_MAX_MS ? wait : NO_SOURCE_MAX_MS, &o);
 }
 
 /* A copy for a full account is delivered by release.h, so an attempt only decides whether to give up. The reply names nobody. */
@@ -846,6 +870,10 @@ void delivery_begin(struct delivery *d)
     /* A message that has crashed a node can be neither signed nor converted. It waits until the block is lifted, or bounces. */
     if (crash_blocks_message(&d->attempt.i.hash)) {
         settle_untried(d, SMTP_DEFERRED, "4.3.0", "the message is blocked after a server error");
+        return;
+    }
+    if (attempt_lacks_source(&d->attempt)) {
+        source_wait(d);
         return;
     }
     if (!d->attempt.cluster && !cap_take(d, route)) {

@@ -1,5 +1,9 @@
 #include "node/transport/outbound/queue/deliver/ground.h"
 
+#include "base/clock.h"
+
+static constexpr int64_t POOL_SERVED_MS = 5000;
+
 int ground_open(struct ground *g, struct services *s, const char *hostname, unsigned deliveries, struct err_detail *e)
 {
     *g = (struct ground){.services = s};
@@ -8,6 +12,8 @@ int ground_open(struct ground *g, struct services *s, const char *hostname, unsi
         return err_set(e, r, "event loop: %s", err_text(r));
     g->hostname = mem_strdup(hostname);
     queue_plan_init(&g->plan, deliveries);
+    for (unsigned i = 0; i < QUEUE_ROOM_BUCKETS; i++) /* until the other nodes have been heard */
+        atomic_store(&g->pool_served_ms[i], clock_steady_ms());
     return 0;
 }
 
@@ -42,6 +48,16 @@ int64_t ground_clock_ms(const struct ground *g)
 int64_t ground_time_ms(const struct ground *g)
 {
     return replication_time_ms(g->services->replication);
+}
+
+void ground_pool_serve(struct ground *g, struct slice pool)
+{
+    atomic_store(&g->pool_served_ms[queue_room_place(pool)], clock_steady_ms());
+}
+
+bool ground_pool_is_served(const struct ground *g, struct slice pool)
+{
+    return clock_steady_ms() - atomic_load(&g->pool_served_ms[queue_room_place(pool)]) < POOL_SERVED_MS;
 }
 
 bool ground_holds(const struct ground *g, const struct store_queue_leg *l)

@@ -33,6 +33,8 @@ struct ground {
     _Atomic uint64_t node, boot; /* the two of a lease. Any thread; 0: not known yet */
     _Atomic int64_t late_ms;     /* steady: when mail was last seen to be late by a cap alone (caps.h). Any thread */
     _Atomic bool ready;          /* the node is in the cluster, has its clock, and a whole state. Any thread */
+    _Atomic int64_t
+        pool_served_ms[QUEUE_ROOM_BUCKETS]; /* steady, by a hash of the name: a collision only delays. Any thread */
 };
 
 int ground_open(struct ground *g, struct services *s, const char *hostname, unsigned deliveries, struct err_detail *e);
@@ -46,6 +48,10 @@ struct task_queue *ground_home(struct ground *g);
 int64_t ground_clock_ms(const struct ground *g);
 /* Leases and due times are the state machine's, whose time may be ahead of that clock. Any thread. */
 int64_t ground_time_ms(const struct ground *g);
+
+/* Notes that some node can send for this pool, which then holds for a few seconds. Any thread. */
+void ground_pool_serve(struct ground *g, struct slice pool);
+bool ground_pool_is_served(const struct ground *g, struct slice pool);
 
 /* Is it leased to this boot of this node? */
 bool ground_holds(const struct ground *g, const struct store_queue_leg *l);

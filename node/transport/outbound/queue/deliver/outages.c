@@ -21,6 +21,7 @@ enum {
     PAUSE_FIRST_MS = 2000, /* between tests; it doubles */
     PAUSE_MAX_MS = 30000,
     PAUSE_LOGIN_MAX_MS = 600000, /* providers lock an account after too many wrong passwords */
+    POOL_UNDEFINED_MS = 360000,  /* longer than such mail waits between attempts */
     EXITS_MAX = 16,
     TEXT_MAX = 260,
 };
@@ -33,12 +34,13 @@ enum outage {
     OUTAGE_DEFERRED,
     OUTAGE_REJECTED,
     OUTAGE_PROVIDER,
+    OUTAGE_POOL,
     OUTAGES
 };
 
 /* What selects a route and a source address. */
 struct path {
-    char destination[ADDRESS_TEXT_MAX], sender[ADDRESS_TEXT_MAX], sender_route[ADDRESS_TEXT_MAX];
+    char destination[ADDRESS_TEXT_MAX], pool[ROUTE_TEXT_MAX + 1], sender_route[ADDRESS_TEXT_MAX];
 };
 
 struct suspect {
@@ -87,6 +89,9 @@ struct outages {
     struct providers providers;
     uint64_t settings; /* checksum of those that chose the exits */
 
+    int64_t undefined_until_ms;              /* steady */
+    char undefined_pool[ROUTE_TEXT_MAX + 1]; /* the last one that mail has waited for */
+
     pthread_mutex_t lock;
     char texts[OUTAGES][TEXT_MAX]; /* under the lock */
     char notice[TEXT_MAX];         /* the same */
@@ -95,9 +100,8 @@ struct outages {
 static struct path path_of(const struct attempt *a)
 {
     struct path p;
-    struct slice sender = a->source_sender;
     snprintf(p.destination, sizeof p.destination, "%.*s", (int)a->destination.n, (const char *)a->destination.p);
-    snprintf(p.sender, sizeof p.sender, "%.*s", (int)sender.n, sender.n ? (const char *)sender.p : "");
+    snprintf(p.pool, sizeof p.pool, "%.*s", (int)a->pool.n, a->pool.n ? (const char *)a->pool.p : "");
     snprintf(p.sender_route, sizeof p.sender_route, "%.*s", (int)a->sender_route.n,
              a->sender_route.n ? (const char *)a->sender_route.p : "");
     return p;
@@ -215,10 +219,18 @@ void outages_unreachable(struct outages *o, const struct target *t)
 void outages_callout_failed(struct outages *o, const struct old_server *server, const char *recipient)
 {
     struct old_server copy = *server;
-    struct path path = {.sender = ""};
+    struct path path = {.pool = ""};
     queue_destination(slice_str(recipient), path.destination);
     relay_suspect(&o->suspects[OLD_SERVERS],
                   relay_key(&(struct route){.host = copy.host, .port = copy.port, .tls = copy.tls}, NULL), &path);
+}
+
+void outages_pool_unserved(struct outages *o, struct slice pool)
+{
+    if (route_pool_exists(o->deliveries->ground->plan.settings.routes, pool))
+        return;
+    (void)snprintf(o->undefined_pool, sizeof o->undefined_pool, "%.*s", (int)pool.n, (const char *)pool.p);
+    o->undefined_until_ms = clock_steady_ms() + POOL_UNDEFINED_MS;
 }
 
 /* After a change of the settings, mail may never again take the exit that was rejected. */
@@ -372,7 +384,7 @@ static void suspect_tick(struct outages *o, struct suspect *s)
     }
     if (!s->check && clock_steady_ms() >= s->due_ms) {
         s->settings = settings;
-        s->check = route_check_new(o->deliveries, s->path.destination, s->path.sender, s->path.sender_route);
+        s->check = route_check_new(o->deliveries, s->path.destination, s->path.pool, s->path.sender_route);
     }
     if (!s->check || !route_check_poll(s->check))
         return;
@@ -407,6 +419,9 @@ static void publish(struct outages *o)
         if (rejections_are_general(&o->exits[i].rejections))
             (void)snprintf(o->texts[OUTAGE_REJECTED], TEXT_MAX, "remote servers reject its mail: %s",
                            o->exits[i].rejections.reply);
+    if (clock_steady_ms() < o->undefined_until_ms &&
+        !route_pool_exists(o->deliveries->ground->plan.settings.routes, slice_str(o->undefined_pool)))
+        (void)snprintf(o->texts[OUTAGE_POOL], TEXT_MAX, "mail waits for the pool %.200s", o->undefined_pool);
     provider_publish(o);
     pthread_mutex_unlock(&o->lock);
 }
@@ -444,7 +459,7 @@ void outages_problems(struct outages *o, struct conditions *out)
     static const enum condition_code codes[OUTAGES] = {
         CONDITION_SMARTHOST_LOGIN_REFUSED, CONDITION_SMARTHOST_UNAVAILABLE, CONDITION_OLD_SERVER_UNAVAILABLE,
         CONDITION_OUTBOUND_BLOCKED,        CONDITION_OUTBOUND_DEFERRED,     CONDITION_OUTBOUND_REJECTED,
-        CONDITION_PROVIDER_BLOCKS_NODE};
+        CONDITION_PROVIDER_BLOCKS_NODE,    CONDITION_POOL_UNDEFINED};
     pthread_mutex_lock(&o->lock);
     for (unsigned i = 0; i < OUTAGES; i++)
         condition_add(out, codes[i], "%s", o->texts[i]);

@@ -22,6 +22,8 @@ void outages_connected(struct outages *o, const struct target *t);
 void outages_unreachable(struct outages *o, const struct target *t);
 /* The same for the verification of a recipient at an old server. */
 void outages_callout_failed(struct outages *o, const struct old_server *server, const char *recipient);
+/* Mail waits for a pool. If queue.pools defines it, the problem is reported by pool_watch.h instead. */
+void outages_pool_unserved(struct outages *o, struct slice pool);
 /* An attempt has its outcomes. */
 void outages_settled(struct outages *o, const struct target *t);
 

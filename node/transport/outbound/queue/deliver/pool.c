@@ -56,6 +56,8 @@ static void key_text(const struct pool_key *k, struct buf *out)
 {
     buf_printf(out, "%s %d %s %s %s %s", k->address, (int)k->tls, k->name, k->source ? k->source : "-",
                k->user ? k->user : "-", k->password ? k->password : "-");
+    if (k->ehlo)
+        buf_printf(out, " %s", k->ehlo);
     if (k->cluster)
         buf_printf(out, " %llx %s", (unsigned long long)k->cluster, k->preamble);
     if (dane_is_by_name(k->tlsa)) /* else all domains share the connection */
@@ -75,6 +77,7 @@ static struct pool_host *host_new(struct pool *p, const struct pool_key *k, stru
     h->text = text;
     h->key = (struct pool_key){.address = copy(k->address),
                                .source = copy(k->source),
+                               .ehlo = copy(k->ehlo),
                                .name = copy(k->name),
                                .user = copy(k->user),
                                .password = copy(k->password),
@@ -115,7 +118,7 @@ static void host_free(struct pool_host *h)
     char *texts[] = {(char *)(uintptr_t)h->key.address,  (char *)(uintptr_t)h->key.source,
                      (char *)(uintptr_t)h->key.name,     (char *)(uintptr_t)h->key.user,
                      (char *)(uintptr_t)h->key.password, (char *)(uintptr_t)h->key.domain,
-                     (char *)(uintptr_t)h->key.tlsa.p};
+                     (char *)(uintptr_t)h->key.tlsa.p,   (char *)(uintptr_t)h->key.ehlo};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         mem_free(texts[i]);
     buf_close(&h->text);
@@ -262,7 +265,7 @@ static void link_new(struct pool_host *h, struct pool_user *u)
                                                          .address = h->key.address,
                                                          .source = h->key.source,
                                                          .server_name = h->key.name,
-                                                         .helo = p->ground->hostname,
+                                                         .helo = h->key.ehlo ? h->key.ehlo : p->ground->hostname,
                                                          .tls = plain ? SMTP_TLS_NONE : h->key.tls,
                                                          .tlsa = h->key.tlsa,
                                                          .domain = h->key.domain,

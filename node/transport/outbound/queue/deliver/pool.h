@@ -53,7 +53,7 @@ void pool_flush(struct pool *p); /* forgets which hosts did not answer, or have 
 
 /* A mail host at one address, reached in one way. Texts and records are copied; NULL: none. */
 struct pool_key {
-    const char *address, *source, *name, *user, *password;
+    const char *address, *source, *ehlo, *name, *user, *password;
     bool oauth; /* the password is an access token for XOAUTH2 */
     enum smtp_tls_policy tls;
     struct slice tlsa;  /* as in conn.h */

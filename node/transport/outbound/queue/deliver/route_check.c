@@ -39,7 +39,7 @@ static void host_connect(struct target *t)
                                                          .address = c->attempt.address,
                                                          .source = t->source,
                                                          .server_name = t->known_as,
-                                                         .helo = g->hostname,
+                                                         .helo = t->ehlo ? t->ehlo : g->hostname,
                                                          .tls = t->tls,
                                                          .tlsa = t->tlsa,
                                                          .domain = t->domain,
@@ -60,7 +60,7 @@ static void hosts_end(struct target *t, const struct smtp_outcome *o)
         c->failure = *o;
 }
 
-struct route_check *route_check_new(struct deliveries *all, const char *destination, const char *sender,
+struct route_check *route_check_new(struct deliveries *all, const char *destination, const char *pool,
                                     const char *sender_route)
 {
     static const struct target_events events = {host_connect, hosts_end};
@@ -71,12 +71,14 @@ struct route_check *route_check_new(struct deliveries *all, const char *destinat
     attempt_init(a, all->ground, 0, 0, 0);
     a->is_direct = true; /* so that draining does not end it */
     a->destination = arena_copy(&a->arena, slice_str(destination));
-    a->source_sender = arena_copy(&a->arena, slice_str(sender));
     a->sender_route = arena_copy(&a->arena, slice_str(sender_route));
     if (store_view_open(all->ground->services->store, &v) == 0) {
         attempt_old_server_load(a, v);
+        attempt_pool_set(a, v, slice_str(attempt_is_for_old_server(a) ? "" : pool));
         store_view_close(&v);
     }
+    if (attempt_lacks_source(a)) /* the pool has changed, and the test sends no mail */
+        a->pool.n = 0;
     const struct route *route = route_find(all->ground->plan.settings.routes, a->destination);
     if (!attempt_route(a)->host)
         a->i.flags = QUEUE_REPORT; /* keeps the test out of TLS reports */

@@ -20,8 +20,8 @@ struct route_check {
     bool done;
 };
 
-/* The sender selects the source address. Both texts are copied. */
-struct route_check *route_check_new(struct deliveries *all, const char *destination, const char *sender,
+/* The pool, which may be empty, selects the source address. The texts are copied. */
+struct route_check *route_check_new(struct deliveries *all, const char *destination, const char *pool,
                                     const char *sender_route);
 /* Call it about once a second. True when the result is there. */
 bool route_check_poll(struct route_check *c);

@@ -320,7 +320,12 @@ static bool family_is_open(const struct target *t, enum route_family f)
 
 static void address_use(struct target *t)
 {
-    t->tried[route_family_of(t->addresses[t->address])]++;
+    const enum route_family family = route_family_of(t->addresses[t->address]);
+    t->tried[family]++;
+    if (t->attempt->pool.n > 0) {
+        t->source = t->attempt->sources[family].address;
+        t->ehlo = t->attempt->sources[family].ehlo;
+    }
     t->attempt->host = t->hosts[t->host - 1].name;
     t->attempt->address = t->addresses[t->address++];
     t->events->use(t);
@@ -493,9 +498,7 @@ static char *password_open(struct target *t, const char *sealed)
 /* Copied, as the settings may change meanwhile. */
 static void route_take(struct target *t)
 {
-    const struct routes *routes = t->attempt->ground->plan.settings.routes;
     const struct route *r = attempt_route(t->attempt);
-    const char *source = route_source(routes, t->attempt->source_sender);
     struct old_server *old = &t->attempt->old_server;
     if (attempt_is_for_old_server(t->attempt)) { /* reached as by the probes, and never with a smarthost's password */
         t->route = (struct route){.host = old->host, .port = old->port, .direct = true, .tls = old->tls};
@@ -506,7 +509,9 @@ static void route_take(struct target *t)
     t->route.user = keep(t, r->user);
     t->route.rewrite = keep(t, r->rewrite);
     t->route.password = password_open(t, r->password);
-    t->source = keep(t, source ? source : r->source);
+    for (unsigned family = 0; t->attempt->pool.n > 0 && family < ROUTE_FAMILIES; family++)
+        t->route.unused[family] |= !t->attempt->sources[family].address;
+    t->source = t->attempt->pool.n > 0 ? NULL : keep(t, r->source);
     if (t->source)
         t->route.unused[route_family_of(t->source) == ROUTE_IPV4 ? ROUTE_IPV6 : ROUTE_IPV4] = true;
 }

@@ -31,6 +31,7 @@ struct target {
     const struct target_events *events;
     struct route route;       /* its texts are in the attempt's arena */
     const char *source;       /* local address; NULL: any */
+    const char *ehlo;         /* its name; NULL: the node's */
     const char *domain;       /* whose mail hosts they are */
     bool secure;              /* that they are is signed */
     struct sts_policy policy; /* what the domain says of them; mode STS_NONE: nothing */

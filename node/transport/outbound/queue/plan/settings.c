@@ -1,7 +1,7 @@
 #include "node/transport/outbound/queue/plan/settings.h"
 
 #include "base/log.h"
-#include "node/core/settings/settings.h"
+#include "node/core/settings/pools.h"
 
 /* One setting: understands its text into s. */
 struct setting {
@@ -90,10 +90,10 @@ static int warmup_take(struct slice v, struct queue_settings *s, struct err_deta
 }
 
 /* The three tables are one value; here each is looked at alone. */
-static int table_check(struct slice routes, struct slice sources, struct slice hosts, struct err_detail *e)
+static int table_check(struct slice routes, struct slice hosts, struct err_detail *e)
 {
     struct routes *r;
-    int rc = routes_new(routes, sources, hosts, &r, e);
+    int rc = routes_new(routes, (struct slice){0}, hosts, &r, e);
     routes_free(&r);
     return rc;
 }
@@ -101,34 +101,22 @@ static int table_check(struct slice routes, struct slice sources, struct slice h
 static int routes_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
     (void)s;
-    return table_check(v, (struct slice){0}, (struct slice){0}, e);
-}
-
-static int sources_take(struct slice v, struct queue_settings *s, struct err_detail *e)
-{
-    (void)s;
-    return table_check((struct slice){0}, v, (struct slice){0}, e);
+    return table_check(v, (struct slice){0}, e);
 }
 
 static int hosts_take(struct slice v, struct queue_settings *s, struct err_detail *e)
 {
     (void)s;
-    return table_check((struct slice){0}, (struct slice){0}, v, e);
+    return table_check((struct slice){0}, v, e);
 }
 
-enum { ROUTES_AT = 0, SOURCES_AT, HOSTS_AT };
+enum { ROUTES_AT = 0, HOSTS_AT };
 static const struct setting settings[] = {
-    {SETTING_QUEUE_ROUTES, routes_take},
-    {SETTING_QUEUE_SOURCES, sources_take},
-    {SETTING_QUEUE_HOSTS, hosts_take},
-    {SETTING_QUEUE_SCHEDULE, schedule_take},
-    {SETTING_QUEUE_LIFETIME, lifetime_take},
-    {SETTING_QUEUE_NOTICE_AFTER, notice_take},
-    {SETTING_QUEUE_DESTINATION_MAX, destination_take},
-    {SETTING_QUEUE_PRIVATE, private_take},
-    {SETTING_QUEUE_REPORTS, reports_take},
-    {SETTING_QUEUE_WARMUP, warmup_take},
-    {SETTING_QUEUE_ROTATE, rotate_take},
+    {SETTING_QUEUE_ROUTES, routes_take},       {SETTING_QUEUE_HOSTS, hosts_take},
+    {SETTING_QUEUE_SCHEDULE, schedule_take},   {SETTING_QUEUE_LIFETIME, lifetime_take},
+    {SETTING_QUEUE_NOTICE_AFTER, notice_take}, {SETTING_QUEUE_DESTINATION_MAX, destination_take},
+    {SETTING_QUEUE_PRIVATE, private_take},     {SETTING_QUEUE_REPORTS, reports_take},
+    {SETTING_QUEUE_WARMUP, warmup_take},       {SETTING_QUEUE_ROTATE, rotate_take},
 };
 enum { SETTINGS_N = sizeof settings / sizeof settings[0] };
 
@@ -146,7 +134,7 @@ void queue_settings_init(struct queue_settings *s)
     *s = (struct queue_settings){0};
     for (unsigned i = HOSTS_AT + 1; i < SETTINGS_N; i++)
         ENSURE(settings[i].take(setting_default(settings[i].id), s, &e) == 0);
-    ENSURE(routes_new(setting_default(SETTING_QUEUE_ROUTES), setting_default(SETTING_QUEUE_SOURCES),
+    ENSURE(routes_new(setting_default(SETTING_QUEUE_ROUTES), setting_default(SETTING_QUEUE_POOLS),
                       setting_default(SETTING_QUEUE_HOSTS), &s->routes, &e) == 0);
 }
 
@@ -169,6 +157,8 @@ bool queue_settings_load(struct queue_settings *s, struct store_view *v)
         values[i] = setting_value(v, settings[i].id);
         buf_put_bytes(&texts, values[i]);
     }
+    buf_put_bytes(&texts, setting_value(v, SETTING_QUEUE_POOLS));
+    buf_put_bytes(&texts, pools_old_sources(v));
     if (slice_eq(buf_slice(&texts), buf_slice(&s->seen))) {
         buf_close(&texts);
         return false;
@@ -180,11 +170,14 @@ bool queue_settings_load(struct queue_settings *s, struct store_view *v)
         if (settings[i].take(values[i], s, &e))
             refused(&e);
     struct routes *fresh;
-    if (routes_new(values[ROUTES_AT], values[SOURCES_AT], values[HOSTS_AT], &fresh, &e)) {
+    struct buf pools = {0};
+    pools_merge(setting_value(v, SETTING_QUEUE_POOLS), pools_old_sources(v), true, &pools);
+    if (routes_new(values[ROUTES_AT], buf_slice(&pools), values[HOSTS_AT], &fresh, &e)) {
         refused(&e);
     } else {
         routes_free(&s->routes);
         s->routes = fresh;
     }
+    buf_close(&pools);
     return true;
 }

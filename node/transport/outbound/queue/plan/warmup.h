@@ -1,7 +1,7 @@
 /* Addresses that others do not know yet begin with little mail, and more each day (setting queue.warmup): who sends much at once from
  * nowhere is taken for a spammer. Pure. Lines end in a line feed or ";":
  *
- *   NAME YYYY-MM-DD [FIRST]     NAME: a node's hostname, or an address that queue.sources or a route's source= names. From that day on FIRST
+ *   NAME YYYY-MM-DD [FIRST]     NAME: a node's hostname, or an address that queue.pools or a route's source= names. From that day on FIRST
  *                               messages (200) may go out from there, half as many more each day, and after WARMUP_DAYS all there are */
 #ifndef NODE_OUTBOUND_QUEUE_PLAN_WARMUP_H
 #define NODE_OUTBOUND_QUEUE_PLAN_WARMUP_H
