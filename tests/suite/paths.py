@@ -61,7 +61,7 @@ STEPS_OF = {
     "node/operations/monitor/alert": "alert* incidents",
     "node/transport/outbound/queue/deliver/direct": "alert*",
     "node/admin/preview/": "destruction previews",
-    "node/admin/queue/": "customers queue-rules",
+    "node/admin/queue/": "customers queue-pools queue-rules",
     "node/admin/roles/": "access-matrix api-roles api-tokens personal-tokens",
     "node/admin/sieve/": "sieve-admin",
     "node/admin/storage/": "restore storage-claim storage-commands",
@@ -139,7 +139,7 @@ STEPS_OF = {
     "node/transfer/offline/": "convert identifiers recover-guards restore-fence skip-entry",
     "node/transfer/offline/join": "+package joining",
     "node/transfer/offline/recover": "identifiers recover-guards site-runbooks",
-    "node/transport/outbound/": "conversion dependencies domain-move-queue mail-auth mail-secure pair-equal pair-mail queue-* smarthosts "
+    "node/transport/outbound/": "conversion dependencies domain-move-queue mail-auth mail-secure pair-equal pair-mail pools-upgrade queue-* smarthosts "
                                 "stolen-sender",
     "node/transport/relay/": "pair-mail pair-proxy relay",
     "node/core/runtime/": "fair unfinished",

@@ -434,6 +434,7 @@ ADMIN_OPERATION(apply, 1630, apply,
         "grant: as in `mailctl role grant`, or `\"none\"`\n"
         "  domains    grant: the domains to which the role is confined (default: all)\n"
         "  company    domain: as in `mailctl domain branding`; so is `logo`, in base64\n"
+        "  pool       domain, user, alias: as in `mailctl pool assign`\n"
         "  text       script: its source, or `base64` if that is not UTF-8; vacation: the reply, or `\"\"` to remove it\n"
         "  subject    vacation: as in `mailctl user vacation`; so are `from`, `until` and `interval`\n"
         "  keep       forward: `true` to also deliver the mail to the user\n"

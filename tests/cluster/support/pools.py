@@ -14,7 +14,7 @@ def ask(node, *words, ok=True):
 
 def problems(node):
     """The text of each problem, by its code."""
-    return {p["code"]: json.dumps(p) for p in ask(node, "status", ok=False)["problems"]}
+    return {c["code"]: json.dumps(c) for c in ask(node, "status", ok=False)["conditions"]}
 
 
 class Pools(World):
