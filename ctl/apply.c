@@ -256,7 +256,7 @@ static bool passwords_take(struct talk *t)
 static enum ctl_exit answer_show(struct talk *t, const char *what, json_int_t n)
 {
     if (t->o->json) {
-        json_t *all = json_pack("{s:O, s:I}", "changes", t->shown, what, n);
+        json_auto_t *all = json_pack("{s:O, s:I}", "changes", t->shown, what, n);
         if (json_array_size(t->notes) > 0)
             json_object_set(all, "notes", t->notes);
         if (t->skipped > 0)
@@ -266,7 +266,6 @@ static enum ctl_exit answer_show(struct talk *t, const char *what, json_int_t n)
         ctl_print_escaped(stdout, slice_str(text ? text : "null"));
         putchar('\n');
         free(text);
-        json_decref(all);
     } else if (n == 0 && !admin_is_incomplete(t->result)) {
         puts("Nothing to change: the cluster already matches the file.");
     } else {

@@ -80,11 +80,10 @@ static int setting_confirm(struct options *o, struct err_detail *e)
     return preview_confirm(o, question, e);
 }
 
-static void setting_epilogue(const struct options *o, const json_t *data)
+static void setting_epilogue(const struct options *, const json_t *data)
 {
     const char *previous = json_get_string(data, "previous");
 
-    (void)o;
     if (!previous)
         return;
     (void)fputs(!*previous               ? "It was not set before.\n"
@@ -95,11 +94,10 @@ static void setting_epilogue(const struct options *o, const json_t *data)
         ctl_print_lines(stdout, slice_str(previous));
 }
 
-static void vacation_epilogue(const struct options *o, const json_t *data)
+static void vacation_epilogue(const struct options *, const json_t *data)
 {
     const char *text = json_get_string(data, "text");
 
-    (void)o;
     if (!text)
         return;
     putchar('\n');

@@ -17,7 +17,7 @@ void csv_head_print(const char *const *columns)
 
 static void row_print(const char *const *columns, const json_t *row)
 {
-    struct buf line = {};
+    AUTO_BUF line = {};
     char time[UTC_TEXT_SIZE];
     buf_append_str(&line, utc_text(json_get_int(row, "time_ms"), UTC_RFC3339, time));
     for (; *columns; columns++) {
@@ -32,7 +32,6 @@ static void row_print(const char *const *columns, const json_t *row)
     }
     buf_append_str(&line, "\r\n");
     (void)fwrite(buf_slice(&line).p, 1, buf_len(&line), stdout);
-    buf_close(&line);
 }
 
 void csv_rows_print(const char *const *columns, const json_t *rows)

@@ -29,14 +29,13 @@ static int file_read(const char *path, const char *name, json_t *args, struct er
 
 static int image_read(const char *path, const char *name, json_t *args, struct err_detail *e)
 {
-    struct buf image = {0};
+    AUTO_BUF image = {};
     struct err_detail why = {{0}};
     int rc = raw_file_read(path, FILE_ARGUMENT_MAX, &image, &why);
     if (rc == 0 && buf_len(&image) == 0)
         rc = err_set(&why, ERR_INVALID, "it is empty");
     if (rc == 0)
         json_object_set_new(args, name, admin_base64(buf_slice(&image)));
-    buf_close(&image);
     return rc ? err_set(e, rc, "%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, why.text) : 0;
 }
 

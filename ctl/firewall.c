@@ -57,7 +57,7 @@ static void rules_write(const char *title, json_t *sources, const json_t *ports,
 static int ruleset_write(const json_t *node, struct buf *out, struct err_detail *e)
 {
     const json_t *ports = json_object_get(node, "ports"), *networks = json_object_get(node, "balancers");
-    json_t *members = json_object(), *paired = json_object(), *balancers = json_object();
+    json_auto_t *members = json_object(), *paired = json_object(), *balancers = json_object();
     int rc = sources_add(members, json_object_get(node, "members"), e);
     rc = rc ? rc : sources_add(paired, json_object_get(node, "paired"), e);
     for (size_t i = 0; i < json_array_size(networks); i++)
@@ -77,9 +77,6 @@ static int ruleset_write(const json_t *node, struct buf *out, struct err_detail 
         buf_append_str(out, "# For operators, monitoring or LMTP, add a rule of your own:\n# ip saddr NETWORK ");
         ports_write(json_object_get(ports, "chosen"), out);
     }
-    json_decref(members);
-    json_decref(paired);
-    json_decref(balancers);
     return rc;
 }
 

@@ -61,16 +61,13 @@ static int token_get(void *arg, struct buf *token, struct err_detail *e)
 /* A server's URL with this path. Only characters that cannot change its structure are taken from the address as they are. */
 static char *url_make(struct transfer *t, const struct groupware_server *s, struct slice path)
 {
-    struct buf url = {0}, user = {0};
+    AUTO_BUF url = {}, user = {};
     percent_encode(slice_str(t->tokens.path && !s->is_shared_login ? t->login : t->upload.user), PERCENT_UNRESERVED "@",
                    &user);
     buf_append_slice(&url, s->scheme);
     buf_append_slice(&url, s->host);
     buf_append_str(&url, accounts_expand(&t->arena, arena_str(&t->arena, path), buf_slice(&user)));
-    char *copy = arena_str(&t->arena, buf_slice(&url));
-    buf_close(&url);
-    buf_close(&user);
-    return copy;
+    return arena_str(&t->arena, buf_slice(&url));
 }
 
 static void credentials_choose(struct transfer *t, const struct groupware_server *s)

@@ -58,10 +58,9 @@ int handing_source_name(struct handing *x)
 
 /* ---- --check ---- */
 
-static int size_add(void *arg, const struct source_message *m, const struct source_text *text)
+static int size_add(void *arg, const struct source_message *, const struct source_text *text)
 {
     struct handing *x = arg;
-    (void)m;
     x->h->source_bytes += (json_int_t)text->octets.n;
     return handing_interrupted(x);
 }

@@ -12,15 +12,13 @@ static bool is_not_lower(const json_t *args, const json_t *setting)
            slice_u64(json_get_slice(args, "value"), UINT32_MAX, &after) == 0 && after >= before;
 }
 
-static bool is_not_held(const json_t *args, const json_t *user)
+static bool is_not_held(const json_t *, const json_t *user)
 {
-    (void)args;
     return json_is_false(json_object_get(user, "held"));
 }
 
-static bool is_finalized(const json_t *args, const json_t *upgrade)
+static bool is_finalized(const json_t *, const json_t *upgrade)
 {
-    (void)args;
     return json_equal(json_object_get(upgrade, "format"), json_object_get(upgrade, "newest"));
 }
 

@@ -52,11 +52,9 @@ static size_t body_receive(char *data, size_t size, size_t n, void *arg)
 }
 
 /* libcurl calls this about once a second at least. Nonzero ends the transfer. */
-static int silence_check(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t up_total, curl_off_t up)
+static int silence_check(void *arg, curl_off_t, curl_off_t down, curl_off_t, curl_off_t up)
 {
     struct http_client *c = arg;
-    (void)down_total;
-    (void)up_total;
     if (down + up != c->transferred)
         c->heard_ms = clock_steady_ms();
     c->transferred = down + up;

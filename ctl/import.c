@@ -436,9 +436,8 @@ static int one_failed(struct work *w, struct err_detail *e)
 
 static int uidl_check(const char *format, struct err_detail *e)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     bool known = !format || uidl_expand(slice_str(format), 1, 1, SLICE_LITERAL("file"), &b);
-    buf_close(&b);
     return known ? 0 : err_set(e, ERR_INVALID, "--uidl: only %%u, %%v and %%f are supported, as in %%08Xu%%08Xv");
 }
 

@@ -30,7 +30,7 @@ json_t *report_string(const char *text)
 /* Unfolded, decoded (RFC 2047), and cut before the character that exceeds FIELD_SHOWN bytes. */
 static json_t *field_json(struct slice raw)
 {
-    struct buf unfolded = {0}, decoded = {0};
+    AUTO_BUF unfolded = {}, decoded = {};
     header_unfold(slice_first(raw, FIELD_SCANNED), &unfolded);
     text_decode_words(slice_trim(buf_slice(&unfolded)), &decoded);
     struct slice text = buf_slice(&decoded);
@@ -41,10 +41,7 @@ static json_t *field_json(struct slice raw)
         buf_truncate(&decoded, n);
         buf_append_str(&decoded, "...");
     }
-    json_t *value = escaped(buf_slice(&decoded));
-    buf_close(&unfolded);
-    buf_close(&decoded);
-    return value;
+    return escaped(buf_slice(&decoded));
 }
 
 static void fields_add(json_t *object, struct slice text)
@@ -168,7 +165,7 @@ void import_report_init(struct import_report *r, bool json)
 
 void import_report_add(struct import_report *r, struct report_list *list, const struct report_entry *e)
 {
-    json_t *object = entry_json(e), *line = entry_line(object);
+    json_auto_t *object = entry_json(e), *line = entry_line(object);
     bool is_note = e->kind == REPORT_NOTE || e->kind == REPORT_DISCARDED;
     size_t *listed = is_note ? &r->notes_listed : &r->left_listed;
     pthread_mutex_lock(&r->lock);
@@ -181,8 +178,6 @@ void import_report_add(struct import_report *r, struct report_list *list, const 
             json_array_append(list->skipped, object);
     }
     pthread_mutex_unlock(&r->lock);
-    json_decref(object);
-    json_decref(line);
 }
 
 void import_report_close(struct import_report *r, json_t *notes)

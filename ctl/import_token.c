@@ -48,10 +48,9 @@ static size_t response_receive(char *data, size_t size, size_t n, void *arg)
     return size * n;
 }
 
-static curl_socket_t public_socket_open(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
+static curl_socket_t public_socket_open(void *arg, curlsocktype, struct curl_sockaddr *to)
 {
     struct exchange *x = arg;
-    (void)purpose;
     if (!wire_is_private(&to->addr, to->addrlen))
         return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
     x->has_met_private = true;

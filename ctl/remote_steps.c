@@ -95,12 +95,11 @@ static int apply_step(struct connection *c, const char *verb, json_t *args, stru
     return 0;
 }
 
-static int export_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+static int export_step(struct connection *c, const char *, json_t *args, struct admin_answer *answer_r,
                        struct err_detail *e)
 {
     bool hashes = json_get_bool(args, "hashes");
     const char *target = hashes ? ADMIN_ROUTE_PREFIX "/export?hashes=true" : ADMIN_ROUTE_PREFIX "/export";
-    (void)verb;
     int rc = remote_request(c, "GET", slice_str(target), NULL, answer_r, e);
     if (rc || answer_r->kind == ADMIN_ERROR || json_is_string(json_object_get(answer_r->data, "text")))
         return rc;
@@ -124,11 +123,10 @@ static int script_request(struct connection *c, json_t *owner, json_t *name, con
     return rc;
 }
 
-static int put_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+static int put_step(struct connection *c, const char *, json_t *args, struct admin_answer *answer_r,
                     struct err_detail *e)
 {
     static const char *const omitted[] = {"owner", "name", "offset"};
-    (void)verb;
     ENSURE(base64_decode(slice_str(json_get_text(args, "base64")), ADMIN_SCRIPT_CHUNK, &c->remote->text) == 0);
     if (json_object_get(args, "step")) { /* more chunks follow */
         *answer_r = remote_answer(NULL);
@@ -174,12 +172,11 @@ static int script_read(struct connection *c, json_t *args, struct admin_answer *
     return 0;
 }
 
-static int get_step(struct connection *c, const char *verb, json_t *args, struct admin_answer *answer_r,
+static int get_step(struct connection *c, const char *, json_t *args, struct admin_answer *answer_r,
                     struct err_detail *e)
 {
     struct remote *r = c->remote;
     size_t offset = (size_t)json_get_int(args, "offset");
-    (void)verb;
     if (offset == 0) {
         int rc = script_read(c, args, answer_r, e);
         if (rc || !result_keep(answer_r, &r->result))

@@ -148,7 +148,7 @@ enum ctl_exit ctl_fail_lines(const struct options *o, int code, const char *erro
 
 static enum ctl_exit usage(const struct options *o, const char *error)
 {
-    struct buf hint = {0};
+    AUTO_BUF hint = {};
 
     if (o->hint[0])
         buf_printf(&hint, "%s\n", o->hint);
@@ -157,14 +157,12 @@ static enum ctl_exit usage(const struct options *o, const char *error)
         help_usage(o->verb, &hint);
     }
     buf_printf(&hint, "See mailctl %s%s--help", o->verb ? o->name : "", o->verb ? " " : "");
-    enum ctl_exit code = fail(o, ERR_INVALID, error, buf_terminate(&hint));
-    buf_close(&hint);
-    return code;
+    return fail(o, ERR_INVALID, error, buf_terminate(&hint));
 }
 
 static enum ctl_exit nothing_found(const struct options *o)
 {
-    struct buf hint = {0};
+    AUTO_BUF hint = {};
     char error[128];
 
     (void)snprintf(error, sizeof(error),
@@ -173,9 +171,7 @@ static enum ctl_exit nothing_found(const struct options *o)
         buf_append_str(&hint, o->hint);
     else
         search_suggest(o->name, &hint);
-    enum ctl_exit code = fail(o, ERR_INVALID, error, buf_terminate(&hint));
-    buf_close(&hint);
-    return code;
+    return fail(o, ERR_INVALID, error, buf_terminate(&hint));
 }
 
 static enum ctl_exit help(const struct options *o)
@@ -244,16 +240,14 @@ static void fill_in(const char *text, const char *value, struct buf *out)
 
 static int confirmed(struct options *o, struct err_detail *detail)
 {
-    struct buf question = {0};
+    AUTO_BUF question = {};
 
     if (o->verb->unasked && json_object_get(o->args, o->verb->unasked))
         return 0;
     if (!o->verb->confirm || command_is_harmless(o))
         return preview_confirm(o, NULL, detail);
     fill_in(o->verb->confirm, first_arg(o), &question);
-    int rv = preview_confirm(o, buf_terminate(&question), detail);
-    buf_close(&question);
-    return rv;
+    return preview_confirm(o, buf_terminate(&question), detail);
 }
 
 static int secret_take(struct options *o, struct err_detail *detail)
@@ -301,9 +295,8 @@ static void qr_print(const json_t *rows)
 enum ctl_exit ctl_file_print(const struct options *o, const char *member, struct slice text)
 {
     if (o->json) {
-        json_t *data = json_pack("{s:s%}", member, text.p, text.n);
+        json_auto_t *data = json_pack("{s:s%}", member, text.p, text.n);
         ctl_data_print(o, data);
-        json_decref(data);
     } else if (fwrite(text.p, text.n, 1, stdout) != 1 || fflush(stdout) != 0) {
         return ctl_fail(o, ERR_IO, "cannot write to standard output", NULL);
     }
@@ -313,7 +306,7 @@ enum ctl_exit ctl_file_print(const struct options *o, const char *member, struct
 enum ctl_exit ctl_incomplete_print(const struct options *o, const json_t *data)
 {
     const json_t *missing = json_object_get(data, "incomplete");
-    struct buf out = {0};
+    AUTO_BUF out = {};
 
     for (size_t i = 0; !o->json && i < json_array_size(missing); i++) {
         buf_append_str(&out, "mailctl: ");
@@ -321,7 +314,6 @@ enum ctl_exit ctl_incomplete_print(const struct options *o, const json_t *data)
         buf_append_byte(&out, '\n');
     }
     ctl_print_escaped(stderr, buf_slice(&out));
-    buf_close(&out);
     return missing ? CTL_FAILED : CTL_OK;
 }
 
@@ -347,13 +339,12 @@ enum ctl_exit ctl_data_print(const struct options *o, const json_t *data)
             preview_write(data, &out);
         if (o->verb->done && !admin_is_incomplete(data))
             fill_in(o->verb->done, first_arg(o), &out);
-        struct buf notes = {0};
+        AUTO_BUF notes = {};
         show_notes(data, &notes);
         if (command_of(o)->notes_to_stderr)
             ctl_print_escaped(stderr, buf_slice(&notes));
         else
             show_message(o->verb, buf_slice(&notes), &out);
-        buf_close(&notes);
     }
     ctl_print_escaped(stdout, buf_slice(&out));
     buf_close(&out);
@@ -530,10 +521,9 @@ static char *leader_now(const struct options *o)
 static void leader_print(const struct options *o)
 {
     char *name = leader_now(o);
-    json_t *data = json_pack("{s:s}", "leader", name ? name : "");
+    json_auto_t *data = json_pack("{s:s}", "leader", name ? name : "");
 
     ctl_data_print(o, data);
-    json_decref(data);
     mem_free(name);
 }
 

@@ -140,7 +140,7 @@ void show_message(const struct admin_verb *verb, struct slice text, struct buf *
 static void row_add(struct table *t, const struct admin_verb *verb, const struct admin_column *columns,
                     const json_t *row)
 {
-    struct buf cell = {0}, value = {0};
+    AUTO_BUF cell = {}, value = {};
 
     for (unsigned i = 0; i < t->columns; i++) {
         const struct admin_column *c = &columns[i];
@@ -155,8 +155,6 @@ static void row_add(struct table *t, const struct admin_verb *verb, const struct
         else
             table_cell(t, (const char *)buf_slice(&cell).p);
     }
-    buf_close(&cell);
-    buf_close(&value);
 }
 
 static void table_begin(struct table *t, const struct admin_column *columns)

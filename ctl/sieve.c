@@ -59,14 +59,13 @@ enum ctl_exit ctl_sieve_check(const struct options *o)
     int rc = script_file_load(ctl_arg(o, "file"), &text, &script, &e);
 
     if (rc == 0) {
-        json_t *data = json_pack("{s:s, s:I, s:[s]}", "file", ctl_arg(o, "file"), "size", (json_int_t)buf_len(&text),
-                                 "notes", "The script is valid.");
+        json_auto_t *data = json_pack("{s:s, s:I, s:[s]}", "file", ctl_arg(o, "file"), "size",
+                                      (json_int_t)buf_len(&text), "notes", "The script is valid.");
         sieve_script_warn(script,
                           &(struct sieve_upload){.arg = json_object_get(data, "notes"),
                                                  .warn = warning_add,
                                                  .redirects_max = (unsigned)json_get_int(o->args, "max_redirects")});
         ctl_data_print(o, data);
-        json_decref(data);
     }
     sieve_script_unref(&script);
     buf_close(&text);

@@ -100,7 +100,7 @@ static int include(void *arg_, struct slice name, bool global, struct sieve_scri
     struct trial *t = arg_;
     const char *directory = ctl_arg(t->o, global ? "global" : "personal"), *script = ctl_arg(t->o, "script");
     const char *slash = strrchr(script, '/');
-    struct buf path = {0}, text = {0};
+    AUTO_BUF path = {}, text = {};
 
     if (slice_find(name, '/') < name.n)
         return ERR_NOTFOUND;
@@ -110,10 +110,7 @@ static int include(void *arg_, struct slice name, bool global, struct sieve_scri
         buf_append(&path, script, (size_t)(slash + 1 - script));
     buf_append_slice(&path, name);
     buf_append(&path, ".sieve", sizeof ".sieve");
-    int rc = script_file_load((const char *)buf_slice(&path).p, &text, script_r, &t->include_error);
-    buf_close(&path);
-    buf_close(&text);
-    return rc;
+    return script_file_load((const char *)buf_slice(&path).p, &text, script_r, &t->include_error);
 }
 
 static int trial_prepare(struct trial *t, struct err_detail *e)

@@ -296,11 +296,10 @@ static int collections_export(struct user_export *x, bool is_held)
         const size_t n = interchange_write_page(&w, page.data, &x->data);
         *(is_held ? &x->held_items : w.format == WRITE_ICS ? &x->calendar_items : &x->contacts) += (json_int_t)n;
         if (json_get_bool(page.data, "last")) {
-            json_t *path = json_sprintf("%s%s", json_get_text(page.data, "file"), interchange_suffix(w.format));
+            json_auto_t *path = json_sprintf("%s%s", json_get_text(page.data, "file"), interchange_suffix(w.format));
             rc = (is_held ? archive_tree_file_write : archive_file_write)(&x->archive, json_string_value(path),
                                                                           buf_slice(&x->data));
             buf_clear(&x->data);
-            json_decref(path);
         }
         next = rc ? NULL : json_incref(json_object_get(page.data, "next"));
     }

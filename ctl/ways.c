@@ -61,7 +61,7 @@ void ways_epilogue(const struct options *o, const json_t *data)
     static const char *const titles[] = {"LOAD BALANCER", "ROLE", "ADDRESS", "PORTS", "STATE", "WITNESS", "AGE"};
     enum { COLUMNS = sizeof titles / sizeof titles[0] };
     const json_t *balancers = json_object_get(data, "balancers");
-    struct buf out = {0}, causes = {0};
+    AUTO_BUF out = {}, causes = {};
     struct table t;
     (void)o;
     table_init(&t, COLUMNS, titles, (const bool[COLUMNS]){0});
@@ -88,6 +88,4 @@ void ways_epilogue(const struct options *o, const json_t *data)
     buf_append_slice(&out, buf_slice(&causes));
     ctl_print_escaped(stdout, buf_slice(&out));
     table_close(&t);
-    buf_close(&causes);
-    buf_close(&out);
 }

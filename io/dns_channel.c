@@ -284,7 +284,7 @@ static bool is_server(struct slice text)
 /* "A, B": c-ares wants them without spaces. */
 static int servers_set(struct dns_channel *c, const char *servers, struct err_detail *e)
 {
-    struct buf list = {0};
+    AUTO_BUF list = {};
     bool good = true;
     struct slice rest = slice_str(servers);
     while (rest.n && good) {
@@ -295,7 +295,6 @@ static int servers_set(struct dns_channel *c, const char *servers, struct err_de
     }
     buf_append_byte(&list, 0);
     good = good && buf_len(&list) > 1 && ares_set_servers_ports_csv(c->ares, (char *)list.base) == ARES_SUCCESS;
-    buf_close(&list);
     return good ? 0
                 : err_set(e, ERR_INVALID, "resolvers = %s: expected a comma-separated list of ADDRESS or ADDRESS:PORT",
                           servers);

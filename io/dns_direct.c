@@ -48,17 +48,15 @@ static bool response_matches(struct slice query, struct slice in)
            slice_ieq(slice_make(in.p + NS_HFIXEDSZ, question_n), slice_make(query.p + NS_HFIXEDSZ, question_n));
 }
 
-static void buffer_give(uv_handle_t *h, size_t suggested, uv_buf_t *out)
+static void buffer_give(uv_handle_t *h, size_t, uv_buf_t *out)
 {
     struct dns_direct *d = h->data;
-    (void)suggested;
     *out = uv_buf_init((char *)d->response, sizeof d->response);
 }
 
-static void received(uv_udp_t *socket, ssize_t n, const uv_buf_t *buffer, const struct sockaddr *from, unsigned flags)
+static void received(uv_udp_t *socket, ssize_t n, const uv_buf_t *, const struct sockaddr *, unsigned flags)
 {
     struct dns_direct *d = socket->data;
-    (void)buffer, (void)from;
     if (n >= 0 && !response_matches(d->query, slice_make(d->response, (size_t)n)))
         return;
     if (n < 0)

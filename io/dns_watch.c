@@ -60,10 +60,9 @@ static void suspicion_end(struct dns_watch *w)
 
 static void check_begin(uv_timer_t *timer);
 
-static void check_done(void *arg, int status, int timeouts, unsigned char *in, int n)
+static void check_done(void *arg, int status, int, unsigned char *in, int n)
 {
     struct dns_watch *w = arg;
-    (void)timeouts;
     w->asking = false;
     status = dns_answer_status(status, in, n);
     if (status == ARES_SUCCESS || status == ARES_ENODATA || status == ARES_ENOTFOUND) {

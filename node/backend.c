@@ -126,7 +126,7 @@ static void backend_order_remember(struct backend *b, struct slice name, struct 
 
 static bool is_sender(struct backend *b, uint64_t account, struct slice address, bool only_own)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     char text[ADDRESS_TEXT_MAX];
     if (account == PROBE_ACCOUNT)
         return slice_eq(address, SLICE_LITERAL(PROBE_ADDRESS)) ||
@@ -134,9 +134,7 @@ static bool is_sender(struct backend *b, uint64_t account, struct slice address,
     if (store_view_open(worker_of(b)->services->store, &v))
         return false;
     bool any = !only_own && slice_ieq(setting_value(v, SETTING_QUEUE_SENDER), SLICE_LITERAL("any"));
-    bool allowed = any || store_address_belongs(v, account, slice_str(address_to_find(v, address, text)));
-    store_view_close(&v);
-    return allowed;
+    return any || store_address_belongs(v, account, slice_str(address_to_find(v, address, text)));
 }
 
 static bool backend_sender_allowed(struct backend *b, uint64_t account, struct slice address)
@@ -151,12 +149,10 @@ static bool backend_sender_owned(struct backend *b, uint64_t account, struct sli
 
 static bool backend_author_hosted(struct backend *b, struct slice address, struct slice own)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(worker_of(b)->services->store, &v))
         return true;
-    bool is_hosted = forward_author_is_hosted(v, address, own);
-    store_view_close(&v);
-    return is_hosted;
+    return forward_author_is_hosted(v, address, own);
 }
 
 /* The probe's inbound mail skips the filters, but must fail while they make the node defer all other inbound mail. */
@@ -185,13 +181,11 @@ static void recipient_find(struct backend *b, struct slice address, struct recip
 
 static bool backend_journaled(struct backend *b, uint64_t account, struct slice sender)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     char text[ADDRESS_TEXT_MAX];
     if (account == PROBE_ACCOUNT || store_view_open(worker_of(b)->services->store, &v))
         return false;
-    bool yes = store_journal_has(v, account, slice_str(address_to_find(v, sender, text)));
-    store_view_close(&v);
-    return yes;
+    return store_journal_has(v, account, slice_str(address_to_find(v, sender, text)));
 }
 
 static void backend_journal_domain(struct backend *b, struct slice address, const char *host, struct buf *out)
@@ -209,7 +203,7 @@ static void backend_journal_domain(struct backend *b, struct slice address, cons
 
 static void backend_addresses(struct backend *b, const uint64_t *accounts, size_t n, struct buf *out)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account a;
     if (store_view_open(worker_of(b)->services->store, &v))
         return;
@@ -218,7 +212,6 @@ static void backend_addresses(struct backend *b, const uint64_t *accounts, size_
             buf_append_slice(out, a.address);
             buf_append_byte(out, 0);
         }
-    store_view_close(&v);
 }
 
 static uint64_t backend_cluster(struct backend *b)
@@ -230,49 +223,42 @@ static uint64_t backend_cluster(struct backend *b)
 
 static bool backend_may_send(struct backend *b, uint64_t account)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account a;
     if (store_view_open(worker_of(b)->services->store, &v))
         return true; /* the state itself decides in the end */
-    bool may = store_account_get(v, account, &a) || a.state == ACCOUNT_ACTIVE;
-    store_view_close(&v);
-    return may;
+    return store_account_get(v, account, &a) || a.state == ACCOUNT_ACTIVE;
 }
 
 static uint64_t backend_sender_lent(struct backend *b, uint64_t account, struct slice address)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     char text[ADDRESS_TEXT_MAX];
     if (store_view_open(worker_of(b)->services->store, &v))
         return 0;
-    uint64_t owner = store_address_lent(v, account, slice_str(address_to_find(v, address, text)));
-    store_view_close(&v);
-    return owner;
+    return store_address_lent(v, account, slice_str(address_to_find(v, address, text)));
 }
 
 static bool backend_setting_yes(struct backend *b, struct slice name)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     enum setting_id id;
     if (!setting_lookup(name, &id) || store_view_open(worker_of(b)->services->store, &v))
         return false;
-    bool yes = setting_equals(v, id, "yes");
-    store_view_close(&v);
-    return yes;
+    return setting_equals(v, id, "yes");
 }
 
 static void backend_time_zone(struct backend *b, struct tzif *zone_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(worker_of(b)->services->store, &v))
         return;
     (void)tzif_open(setting_value(v, SETTING_TIME_ZONE), zone_r);
-    store_view_close(&v);
 }
 
 static bool backend_has_inbox_prefix(struct backend *b, uint64_t account)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account a;
     if (store_view_open(worker_of(b)->services->store, &v))
         return false;
@@ -283,7 +269,6 @@ static bool backend_has_inbox_prefix(struct backend *b, uint64_t account)
         while (!yes && domains.n > 0)
             yes = slice_ieq(store_domain_primary(v, slice_word(&domains)), own);
     }
-    store_view_close(&v);
     return yes;
 }
 

@@ -388,7 +388,7 @@ static void subscription_write(const struct archive *a, const char *path, struct
 
 int archive_mailboxes_save(struct archive *a, const json_t *extra_subscriptions)
 {
-    struct buf names = {0}, subscriptions = {0}, path = {0};
+    AUTO_BUF names = {}, subscriptions = {}, path = {};
     buf_append_str(&subscriptions, "V\t2\n\n");
     for (size_t i = 0; i < a->mailbox_n; i++) {
         const struct archive_mailbox *m = &a->mailbox[i];
@@ -406,9 +406,6 @@ int archive_mailboxes_save(struct archive *a, const json_t *extra_subscriptions)
         rc = own_file_write(a, a->format->directory, EXPORT_NAMES_FILE, buf_slice(&names));
     if (rc == 0)
         rc = own_file_write(a, a->format->directory, a->format->subscriptions_file, buf_slice(&subscriptions));
-    buf_close(&names);
-    buf_close(&subscriptions);
-    buf_close(&path);
     return rc;
 }
 

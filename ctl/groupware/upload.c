@@ -102,13 +102,12 @@ static json_t *unknown_select(struct upload *u, const json_t *entries)
             json_array_append_new(versions,
                                   json_pack("[I, I]", member_digest(entry, "id"), member_digest(entry, "version")));
         }
-        json_t *answer = ask(u, json_pack("{s:o}", "versions", versions), SLICE_LITERAL(""));
+        json_auto_t *answer = ask(u, json_pack("{s:o}", "versions", versions), SLICE_LITERAL(""));
         for (size_t i = 0; answer && i < n; i++)
             if (json_is_true(json_array_get(json_object_get(answer, "known"), i)))
                 u->counts.present++;
             else
                 json_array_append(wanted, json_array_get(entries, first + i));
-        json_decref(answer);
     }
     return wanted;
 }

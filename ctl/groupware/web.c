@@ -99,10 +99,9 @@ static bool has_tls(const struct web *w)
     return slice_istarts(slice_str(w->origin), SLICE_LITERAL("https:"));
 }
 
-static curl_socket_t socket_open(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
+static curl_socket_t socket_open(void *arg, curlsocktype, struct curl_sockaddr *to)
 {
     struct web *w = arg;
-    (void)purpose;
     if (w->is_public_only && wire_is_private(&to->addr, to->addrlen))
         w->refusal = "has a private address, which this import may not connect to";
     else if (!has_tls(w) && !w->is_insecure && !wire_is_loopback(&to->addr))

@@ -39,14 +39,11 @@ enum { LANGUAGES = sizeof languages / sizeof languages[0] };
 
 static bool field_has(struct slice value, const char *words)
 {
-    struct buf unfolded = {0}, decoded = {0};
+    AUTO_BUF unfolded = {}, decoded = {};
     header_unfold(value, &unfolded);
     text_decode_words(buf_slice(&unfolded), &decoded);
     const struct slice text = buf_slice(&decoded);
-    bool has = text.p && memmem(text.p, text.n, words, strlen(words));
-    buf_close(&unfolded);
-    buf_close(&decoded);
-    return has;
+    return text.p && memmem(text.p, text.n, words, strlen(words));
 }
 
 /* The sender and the protocol's name do not depend on the language. Mail that was delivered is never a stand-in. */
@@ -110,10 +107,9 @@ static bool is_among(struct slice name, const char *const *names, unsigned n)
     return false;
 }
 
-static int stand_in_expect(void *arg, const struct source_message *m, const struct source_text *text)
+static int stand_in_expect(void *arg, const struct source_message *, const struct source_text *text)
 {
     bool *has_mail = arg;
-    (void)m;
     if (*has_mail)
         return ERR_EXISTS; /* not at the first one, because that costs the connection */
     *has_mail = !exchange_is_stand_in(text->octets);

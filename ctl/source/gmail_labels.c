@@ -99,14 +99,11 @@ static void label_take(struct slice *list, struct buf *label)
 
 void gmail_labels_split(struct slice value, struct buf *out)
 {
-    struct buf unfolded = {0}, decoded = {0}, label = {0};
+    AUTO_BUF unfolded = {}, decoded = {}, label = {};
     header_unfold(value, &unfolded);
     text_decode_words(buf_slice(&unfolded), &decoded); /* Takeout encodes the list as a whole, commas included */
     for (struct slice list = buf_slice(&decoded); list.n; buf_truncate(&label, 0)) {
         label_take(&list, &label);
         label_append(buf_slice(&label), out);
     }
-    buf_close(&unfolded);
-    buf_close(&decoded);
-    buf_close(&label);
 }

@@ -77,7 +77,7 @@ struct listed {
 static struct listed listed_take(struct imap *im, struct reply *r)
 {
     struct listed l = {0};
-    struct buf b = {0}, readable = {0};
+    AUTO_BUF b = {}, readable = {};
     if (reply_char(r, '('))
         for (struct slice word; (word = reply_atom(r)).n;) {
             l.none |= slice_ieq(word, SLICE_LITERAL("\\Noselect")) || slice_ieq(word, SLICE_LITERAL("\\NonExistent"));
@@ -100,8 +100,6 @@ static struct listed listed_take(struct imap *im, struct reply *r)
     }
     l.name = arena_copy(&im->arena, buf_slice(&readable));
     l.none |= l.name.n == 0;
-    buf_close(&b);
-    buf_close(&readable);
     return l;
 }
 

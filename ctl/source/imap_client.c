@@ -83,9 +83,8 @@ int imap_client_say(struct imap *im, const char *text, imap_untagged *each, stru
 
 /* ---- login ---- */
 
-static int capability(struct imap *im, struct reply *r, bool cut)
+static int capability(struct imap *im, struct reply *r, bool)
 {
-    (void)cut;
     if (!reply_word(r, "CAPABILITY"))
         return 0;
     for (struct slice word; (word = reply_atom(r)).n;) {

@@ -226,15 +226,13 @@ static uint32_t cut_uid_of(const struct selection *x)
 
 static void courier_uidls_assign(struct selection *x)
 {
-    struct buf text = {0}, uidl = {0};
+    AUTO_BUF text = {}, uidl = {};
     list_read(x, path_of(x, "courierpop3dsizelist"), LIST_MAX, &text);
     for (struct slice rest = buf_slice(&text), name; courier_uidl_next(&rest, &name, &uidl);) {
         struct file *f = file_find(&x->files, name);
         if (f && f->uid && !f->uidl)
             f->uidl = arena_str(&x->t->s.texts, buf_slice(&uidl));
     }
-    buf_close(&text);
-    buf_close(&uidl);
 }
 
 /* Changes that are not in ":list" yet are files: ".N.NAME", of which the highest N counts, and above all "NAME". */

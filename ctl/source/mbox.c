@@ -176,10 +176,9 @@ static int message_read(struct mbox *m, size_t position, source_each *each, void
     return each(arg, &m->s.message[position], &text);
 }
 
-static int mbox_read(struct source *s, size_t first, size_t n, source_each *each, void *arg, struct err_detail *e)
+static int mbox_read(struct source *s, size_t first, size_t n, source_each *each, void *arg, struct err_detail *)
 {
     int rc = 0;
-    (void)e;
     for (size_t i = first; i < first + n && rc == 0; i++)
         rc = message_read(mbox_of(s), i, each, arg);
     return rc;

@@ -184,9 +184,8 @@ static void length_read(struct reading *r, struct slice value)
     r->f->length = (uint32_t)n;
 }
 
-static void lines_read(struct reading *r, struct slice value)
+static void lines_read(struct reading *r, struct slice)
 {
-    (void)value;
     r->f->has_lines = true;
 }
 

@@ -110,11 +110,10 @@ static const struct folder *selected_folder(const struct tree *t)
     return &t->folder[t->s.selected - t->s.mailbox];
 }
 
-static int tree_select(struct source *s, const struct source_mailbox *m, struct err_detail *e)
+static int tree_select(struct source *s, const struct source_mailbox *, struct err_detail *e)
 {
     struct tree *t = tree_of(s);
     const struct folder *f = selected_folder(t);
-    (void)m;
     maildir_index_free(&t->index);
     if (f->kind == FOLDER_MBOX)
         return mbox_select(t, f, e);

@@ -113,7 +113,7 @@ static void folders_sort(struct tree *t)
 static void subscriptions_apply(struct tree *t, struct slice text, bool is_courier)
 {
     struct subscriptions list;
-    struct buf line = {0}, name = {0};
+    AUTO_BUF line = {}, name = {};
     AUTO_ARENA a = {};
     subscriptions_begin(&list, text);
     while (subscriptions_next(&list, &line)) {
@@ -127,8 +127,6 @@ static void subscriptions_apply(struct tree *t, struct slice text, bool is_couri
             f->subscribed = true;
         arena_reset(&a);
     }
-    buf_close(&line);
-    buf_close(&name);
 }
 
 /* Without a list, only a server's folders stay unsubscribed: many clients would not show the others. */
@@ -137,14 +135,13 @@ static void subscriptions_read(struct tree *t)
     static const char *const files[] = {"subscriptions", ".subscriptions", "courierimapsubscribed"};
     bool has_list = false;
     for (size_t i = 0; i < sizeof files / sizeof files[0] && !has_list; i++) {
-        struct buf text = {0};
+        AUTO_BUF text = {};
         int rc = file_read(t->root, files[i], SUBSCRIPTIONS_MAX, &text, NULL);
         has_list = rc == 0 && !folder_find(t, files[i]); /* it may be an mbox file */
         if (has_list)
             subscriptions_apply(t, buf_slice(&text), files[i][0] == 'c');
         else if (rc && rc != ERR_NOTFOUND && !folder_find(t, files[i]))
             tree_report(t, SOURCE_NOTE, files[i], "cannot read the subscriptions: %s", err_text(rc));
-        buf_close(&text);
     }
     for (size_t i = 0; i < t->folder_n && !has_list; i++)
         t->folder[i].subscribed = !t->folder[i].has_uidlist;

@@ -11,19 +11,17 @@ struct steps {
     admin_handler *body;
 };
 
-static void steps_run(struct frame *f, void *arg)
+static void steps_run(struct frame *, void *arg)
 {
     const struct steps *s = arg;
-    (void)f;
     s->body(s->call);
     admin_turn_begin(s->call);
     s->call->frame = NULL;
     admin_turn_end(s->call);
 }
 
-static void steps_free(struct frame *f, void *arg)
+static void steps_free(struct frame *, void *arg)
 {
-    (void)f;
     mem_free(arg);
 }
 
@@ -138,17 +136,15 @@ static void invocation_ok(struct admin_client *client, json_t *data)
     admin_wake(i->call);
 }
 
-static void invocation_error(struct admin_client *client, int code, const char *text, const char *hint)
+static void invocation_error(struct admin_client *client, int code, const char *text, const char *)
 {
     struct invocation *i = container_of(client, struct invocation, client);
-    (void)hint;
     i->status = err_set(i->why, code, "%s", text);
     admin_wake(i->call);
 }
 
-static void invocation_progress(struct admin_client *client, json_t *progress)
+static void invocation_progress(struct admin_client *, json_t *)
 {
-    (void)client, (void)progress;
 }
 
 int admin_invoke(struct admin_call *c, const struct principal *actor, const char *verb, json_t *args, json_t **data_r,

@@ -36,7 +36,7 @@ static void jws_put(struct buf *out, struct slice head, struct slice payload, st
 void acme_request_write(const struct acme_key *k, const char *account, const char *nonce, const char *url,
                         struct slice payload, struct buf *out)
 {
-    struct buf head = {0}, text = {0}, signature = {0};
+    AUTO_BUF head = {}, text = {}, signature = {};
     buf_append_str(&head, "{\"alg\":\"ES256\",");
     if (account) {
         buf_printf(&head, "\"kid\":\"%s\"", account);
@@ -48,14 +48,11 @@ void acme_request_write(const struct acme_key *k, const char *account, const cha
     signing_input_put(&text, buf_slice(&head), payload);
     es256_sign(k->pkey, buf_slice(&text), &signature);
     jws_put(out, buf_slice(&head), payload, buf_slice(&signature));
-    buf_close(&head);
-    buf_close(&text);
-    buf_close(&signature);
 }
 
 static void binding_put(struct buf *out, const struct acme_binding *b)
 {
-    struct buf head = {0}, key = {0}, text = {0};
+    AUTO_BUF head = {}, key = {}, text = {};
     uint8_t mac[EVP_MAX_MD_SIZE];
     unsigned n = 0;
     buf_printf(&head, "{\"alg\":\"HS256\",\"kid\":\"%s\",\"url\":\"%s\"}", b->id, b->url);
@@ -64,9 +61,6 @@ static void binding_put(struct buf *out, const struct acme_binding *b)
     ENSURE(HMAC(EVP_sha256(), b->mac_key.p, (int)b->mac_key.n, buf_slice(&text).p, buf_len(&text), mac, &n));
     buf_append_str(out, ",\"externalAccountBinding\":");
     jws_put(out, buf_slice(&head), buf_slice(&key), slice_make(mac, n));
-    buf_close(&head);
-    buf_close(&key);
-    buf_close(&text);
 }
 
 void acme_account_write(const char *contact, const struct acme_binding *binding, struct buf *out)

@@ -80,11 +80,9 @@ int route_form_decode(struct slice form, bool lists, json_t *args, struct err_de
             return err_set(e, ERR_INVALID, "more than %d parameters", ROUTE_FIELDS_MAX);
         if (field.n == 0)
             continue;
-        json_t *name = text_decode(split_next(&field, '='), true), *value = text_decode(field, true);
+        json_auto_t *name = text_decode(split_next(&field, '='), true), *value = text_decode(field, true);
         rc = name && value ? field_add(json_string_value(name), value, lists, args, e)
                            : err_set(e, ERR_INVALID, "parameters must be percent-encoded UTF-8");
-        json_decref(name);
-        json_decref(value);
     }
     return rc;
 }

@@ -72,14 +72,13 @@ static json_t *type_parse(const char **at)
     json_t *schema = single_parse(at);
     while (schema && take(at, "|")) {
         json_t *other = single_parse(at), *own = json_object_get(schema, "type");
-        json_t *types = json_is_array(own) ? json_incref(own) : json_pack("[O]", own);
+        json_auto_t *types = json_is_array(own) ? json_incref(own) : json_pack("[O]", own);
         if (json_array_append(types, json_object_get(other, "type")) == 0) {
             json_object_update(schema, other);
             json_object_set(schema, "type", types);
         } else {
             json_decref(PTR_TAKE(schema));
         }
-        json_decref(types);
         json_decref(other);
     }
     return schema;

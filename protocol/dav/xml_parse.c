@@ -111,10 +111,9 @@ static void on_start(void *arg, const char *name, const char **attributes)
     p->previous = NULL;
 }
 
-static void on_end(void *arg, const char *name)
+static void on_end(void *arg, const char *)
 {
     struct parser *p = arg;
-    (void)name;
     if (p->status)
         return;
     text_end(p);
@@ -126,9 +125,8 @@ static void on_text(void *arg, const char *text, int n)
     buf_append(&((struct parser *)arg)->text, text, (size_t)n);
 }
 
-static void on_doctype(void *arg, const char *name, const char *system, const char *public, int has_subset)
+static void on_doctype(void *arg, const char *, const char *, const char *, int)
 {
-    (void)name, (void)system, (void)public, (void)has_subset;
     stop(arg, ERR_PROTOCOL);
 }
 
@@ -155,10 +153,9 @@ static bool has_costly_tag(struct slice document)
     return values * bytes > COPIED_BYTES_MAX;
 }
 
-static void on_namespace(void *arg, const char *prefix, const char *uri)
+static void on_namespace(void *arg, const char *, const char *uri)
 {
     struct parser *p = arg;
-    (void)prefix;
     if (slice_str(uri).n > XML_NAME_MAX)
         stop(p, ERR_TOOBIG);
 }

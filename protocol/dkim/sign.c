@@ -77,7 +77,7 @@ static void base64_put(struct buf *out, size_t *column, struct slice in)
 void dkim_sign(const struct dkim_signer *s, struct slice header, const uint8_t body_hash[SIGN_HASH], struct buf *out)
 {
     AUTO_ARENA a = {};
-    struct buf field = {0}, canonical = {0}, signature = {0};
+    AUTO_BUF field = {}, canonical = {}, signature = {};
     char time[40];
     size_t column = strlen("DKIM-Signature: ");
     word(&field, &column, "v=1; a=",
@@ -103,7 +103,4 @@ void dkim_sign(const struct dkim_signer *s, struct slice header, const uint8_t b
     buf_append_str(out, "DKIM-Signature: ");
     buf_append_slice(out, buf_slice(&field));
     buf_append_str(out, "\r\n");
-    buf_close(&field);
-    buf_close(&canonical);
-    buf_close(&signature);
 }

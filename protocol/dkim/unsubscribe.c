@@ -51,7 +51,7 @@ static struct slice https_find(struct slice list)
 
 const char *unsubscribe_url_find(struct slice header, const struct sender_verdict *verdict, struct buf *out)
 {
-    struct buf urls = {0}, post = {0};
+    AUTO_BUF urls = {}, post = {};
     const char *why = NULL;
     field_pack(header, URLS_FIELD, &urls);
     field_pack(header, POST_FIELD, &post);
@@ -64,7 +64,5 @@ const char *unsubscribe_url_find(struct slice header, const struct sender_verdic
         buf_append_str(out, "https");
         buf_append_slice(out, slice_from(url, strlen("https")));
     }
-    buf_close(&urls);
-    buf_close(&post);
     return why;
 }

@@ -134,9 +134,8 @@ static int on_body(llhttp_t *llhttp, const char *at, size_t n)
     return 0;
 }
 
-static int on_message_complete(llhttp_t *llhttp)
+static int on_message_complete(llhttp_t *)
 {
-    (void)llhttp;
     return HPE_PAUSED;
 }
 

@@ -399,9 +399,8 @@ static struct http_session *session_of(struct session *base)
     return (struct http_session *)(void *)base;
 }
 
-static void do_nothing(struct session *base)
+static void do_nothing(struct session *)
 {
-    (void)base;
 }
 
 static void on_go_on(struct session *base)

@@ -51,12 +51,11 @@ static const char *modified_text(struct imap *im, const struct uid_set *modified
     imap_cursor_init(&c, &im->box->uids, modified);
     while (!imap_uid_command(im) && imap_cursor_next(&c))
         uid_set_add(&numbers, c.seq, c.seq);
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_append_str(&text, "OK [MODIFIED ");
     imap_write_set(&text, imap_uid_command(im) ? modified : &numbers);
     buf_append_str(&text, "] Conditional STORE failed for some messages");
     const char *copy = arena_str(&im->arena, buf_slice(&text));
-    buf_close(&text);
     uid_set_close(&numbers);
     return copy;
 }

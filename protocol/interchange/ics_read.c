@@ -149,7 +149,7 @@ static void zones_write(struct splitter *s, const struct entry *e, const struct 
 
 static void object_emit(struct splitter *s, struct entry *first)
 {
-    struct buf text = {0}, entries = {0};
+    AUTO_BUF text = {}, entries = {};
     struct number_map zones = {0};
     buf_append_str(&text, INTERCHANGE_CALENDAR_BEGIN);
     for (struct entry *e = first; e && !first->chunk.refusal; e = e->next) {
@@ -167,8 +167,6 @@ static void object_emit(struct splitter *s, struct entry *first)
     s->reader->item(s->reader, &(struct interchange_item){buf_slice(&text), first->uid, first->title, first->chunk.line,
                                                           first->chunk.refusal});
     number_map_close(&zones);
-    buf_close(&text);
-    buf_close(&entries);
 }
 
 void interchange_ics_read(struct interchange_reader *r, struct slice text)

@@ -87,14 +87,13 @@ static struct ical_node *list_convert(const struct ical_node *list)
     struct ical_node *card = card_new(list->arena);
     ical_add(card, "X-ADDRESSBOOKSERVER-KIND", SLICE_LITERAL("group"));
     ICAL_EACH_PROPERTY(p, list, NULL) {
-        struct buf member = {0};
+        AUTO_BUF member = {};
         buf_append_str(&member, "urn:uuid:");
         buf_append_slice(&member, p->value);
         if (ical_is(p, "CARD"))
             ical_add(card, "X-ADDRESSBOOKSERVER-MEMBER", buf_slice(&member));
         else if (!ical_is(p, "VERSION"))
             ical_append(card, ical_clone(list->arena, p));
-        buf_close(&member);
     }
     return card;
 }

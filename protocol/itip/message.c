@@ -69,7 +69,7 @@ static void header_write(const struct itip *t, const struct itip_mail *mail, str
 /* Outlook shows its buttons only if the calendar is an alternative with a method, and not an attachment. */
 void itip_mail_write(struct itip *t, const struct itip_mail *mail, struct buf *out)
 {
-    struct buf text = {0}, calendar = {0};
+    AUTO_BUF text = {}, calendar = {};
     struct slice method = ical_value(mail->message, "METHOD");
     header_write(t, mail, out);
     buf_append_str(out, "\r\n--" BOUNDARY "\r\n");
@@ -85,6 +85,4 @@ void itip_mail_write(struct itip *t, const struct itip_mail *mail, struct buf *o
         buf_append_str(out, "\r\n");
     }
     buf_append_str(out, "--" BOUNDARY "--\r\n");
-    buf_close(&text);
-    buf_close(&calendar);
 }

@@ -145,12 +145,9 @@ bool jmap_query_parse(struct jmap_call *c, struct jmap_query *q_r)
 bool jmap_text_has(struct slice name, struct slice text)
 {
     enum { SOUGHT_MAX = 4096 }; /* longer than any name */
-    struct buf have = {0}, want = {0};
+    AUTO_BUF have = {}, want = {};
     text_fold(name, &have);
     text_fold(slice_first(text, SOUGHT_MAX), &want);
     struct slice a = buf_slice(&have), b = buf_slice(&want);
-    bool has = b.n == 0 || (b.n <= a.n && memmem(a.p, a.n, b.p, b.n));
-    buf_close(&have);
-    buf_close(&want);
-    return has;
+    return b.n == 0 || (b.n <= a.n && memmem(a.p, a.n, b.p, b.n));
 }

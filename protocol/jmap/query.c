@@ -68,10 +68,8 @@ static bool window_take(struct jmap_query *q, const char *id)
     return json_array_size(w->ids) < w->limit;
 }
 
-static bool nothing_take(struct jmap_query *q, const char *id)
+static bool nothing_take(struct jmap_query *, const char *)
 {
-    (void)q;
-    (void)id;
     return false;
 }
 

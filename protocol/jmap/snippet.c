@@ -35,14 +35,12 @@ static void term_add(struct buf *terms, struct slice term, enum text_rule rule)
 
 void jmap_snippet_terms_add(struct buf *terms, struct slice text)
 {
-    struct buf term = {0}, other = {0};
+    AUTO_BUF term = {}, other = {};
     for (enum text_rule rule; jmap_term_next(&text, &term, &rule);) {
         term_add(terms, buf_slice(&term), rule);
         if (idn_respell(buf_slice(&term), &other))
             term_add(terms, buf_slice(&other), rule);
     }
-    buf_close(&term);
-    buf_close(&other);
 }
 
 static struct slice character_at(struct slice text, size_t at)

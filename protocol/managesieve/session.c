@@ -213,9 +213,8 @@ static void drain(struct session *s)
     drain_check(managesieve_of(s));
 }
 
-static int64_t idle_timeout_ms(struct session *s)
+static int64_t idle_timeout_ms(struct session *)
 {
-    (void)s;
     return MANAGESIEVE_IDLE_MS;
 }
 

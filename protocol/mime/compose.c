@@ -146,13 +146,11 @@ static void text_encode(struct slice line, struct buf *out)
 
 void mime_text_field_write(struct slice name, struct slice text, struct buf *out)
 {
-    struct buf line = {0}, encoded = {0};
+    AUTO_BUF line = {}, encoded = {};
 
     mime_line_write(text, SIZE_MAX, &line);
     text_encode(buf_slice(&line), &encoded);
     folded_write(name, buf_slice(&encoded), out);
-    buf_close(&line);
-    buf_close(&encoded);
 }
 
 void mime_raw_field_write(struct slice name, struct slice value, struct buf *out)
@@ -210,7 +208,7 @@ void mime_param_write(struct slice name, struct slice text, struct buf *out)
 
 void mime_mailbox_field_write(struct slice name, struct slice display_name, struct slice address, struct buf *out)
 {
-    struct buf line = {0}, value = {0};
+    AUTO_BUF line = {}, value = {};
 
     mime_line_write(display_name, DISPLAY_NAME_MAX, &line);
     mime_phrase_write(buf_slice(&line), &value);
@@ -218,8 +216,6 @@ void mime_mailbox_field_write(struct slice name, struct slice display_name, stru
     idn_ascii_write(address, &value); /* U-labels would make the message need SMTPUTF8 */
     buf_append_byte(&value, '>');
     mime_raw_field_write(name, buf_slice(&value), out);
-    buf_close(&line);
-    buf_close(&value);
 }
 
 /* ---- bodies ---- */

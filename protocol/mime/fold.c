@@ -107,15 +107,12 @@ static void addresses_describe(struct slice field, struct buf *out)
 /* The sender rules have checked these addresses and DKIM will sign them, so the field stays long if folding changes them. */
 static void author_field_fold(struct slice field, struct buf *out)
 {
-    struct buf folded = {0}, before = {0}, after = {0};
+    AUTO_BUF folded = {}, before = {}, after = {};
 
     field_fold(field, &folded);
     addresses_describe(field, &before);
     addresses_describe(buf_slice(&folded), &after);
     buf_append_slice(out, slice_eq(buf_slice(&before), buf_slice(&after)) ? buf_slice(&folded) : field);
-    buf_close(&folded);
-    buf_close(&before);
-    buf_close(&after);
 }
 
 void header_fold(struct slice header, struct buf *out)

@@ -60,7 +60,7 @@ static void words_write(struct slice name, struct buf *out)
 
 static void from_write(struct slice author, struct slice address, enum from_rewrite style, struct buf *out)
 {
-    struct buf name = {0}, shown = {0};
+    AUTO_BUF name = {}, shown = {};
     mime_address_each_repaired(author, name_take, &name);
     if (style == FROM_VIA) {
         words_write(buf_slice(&name), &shown);
@@ -70,8 +70,6 @@ static void from_write(struct slice author, struct slice address, enum from_rewr
         buf_append_str(&shown, " (forwarded)");
     }
     mime_mailbox_field_write(SLICE_LITERAL("From"), buf_slice(&shown), address, out);
-    buf_close(&name);
-    buf_close(&shown);
 }
 
 void header_from_rewrite(struct slice header, struct slice address, enum from_rewrite style, struct buf *out)

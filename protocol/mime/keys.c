@@ -43,7 +43,7 @@ static void view_add(struct text_keys *k, struct text_key *key, unsigned view, s
 
 uint32_t text_keys_add_as(struct text_keys *k, struct slice text, enum text_rule rule)
 {
-    struct buf folded = {0}, typed = {0}, joined = {0};
+    AUTO_BUF folded = {}, typed = {}, joined = {};
     text_fold(text, &folded);
     text_key_forms(buf_slice(&folded), rule, &typed, &joined);
     bool is_words = rule == TEXT_WORDS && buf_len(&folded) > 0;
@@ -56,9 +56,6 @@ uint32_t text_keys_add_as(struct text_keys *k, struct slice text, enum text_rule
         view_add(k, key, TEXT_VIEW_TYPED, buf_slice(&typed));
         view_add(k, key, TEXT_VIEW_JOINED, buf_slice(&joined));
     }
-    buf_close(&folded);
-    buf_close(&typed);
-    buf_close(&joined);
     return number;
 }
 

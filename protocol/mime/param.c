@@ -159,7 +159,7 @@ static struct mime_param sections_join(struct value_parser *p, struct slice name
         extended |= parts[n++]->extended;
     for (size_t i = 0; i < p->n; i++)
         p->sections[i].used |= p->sections[i].number >= 0 && slice_eq(p->sections[i].name, name);
-    struct buf value = {0}, key = {0};
+    AUTO_BUF value = {}, key = {};
     buf_append_slice(&key, name);
     if (extended)
         buf_append_byte(&key, '*');
@@ -172,8 +172,6 @@ static struct mime_param sections_join(struct value_parser *p, struct slice name
             buf_append_slice(&value, parts[i]->value);
     }
     struct mime_param param = {arena_copy(p->arena, buf_slice(&key)), arena_copy(p->arena, buf_slice(&value))};
-    buf_close(&value);
-    buf_close(&key);
     return param;
 }
 

@@ -139,7 +139,7 @@ void text_key_forms(struct slice folded, enum text_rule rule, struct buf *typed,
 {
     static const uint8_t end = TEXT_BREAK;
     struct text_typed state = {0};
-    struct buf whole = {0}, number = {0};
+    AUTO_BUF whole = {}, number = {};
 
     if (rule == TEXT_EXACT || folded.n == 0)
         return;
@@ -158,8 +158,6 @@ void text_key_forms(struct slice folded, enum text_rule rule, struct buf *typed,
         buf_append_slice(joined, slice_from(digits, may_have_prefix));
     if (rule == TEXT_WORDS || has_punctuation(form))
         buf_append_slice(typed, form);
-    buf_close(&whole);
-    buf_close(&number);
 }
 
 /* ---- noise ---- */

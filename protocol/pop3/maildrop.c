@@ -70,11 +70,10 @@ void pop3_uidl_run(struct pop3 *p, struct slice arg)
     if (slice_trim(arg).n > 0) {
         const struct pop3_message *m = pop3_message_take(p, arg);
         if (m) {
-            struct buf uidl = {0};
+            AUTO_BUF uidl = {};
             pop3_uidl_write(p, m, &uidl);
             pop3_ok(p, "%zu %.*s", (size_t)(m - p->messages) + 1, (int)buf_len(&uidl),
                     (const char *)buf_slice(&uidl).p);
-            buf_close(&uidl);
         }
         return;
     }

@@ -199,11 +199,10 @@ static void stop(struct xml_reader *x, int status)
     XML_StopParser(x->parser, XML_FALSE);
 }
 
-static void element_started(void *arg, const XML_Char *name, const XML_Char **attributes)
+static void element_started(void *arg, const XML_Char *name, const XML_Char **)
 {
     struct xml_reader *x = arg;
     const char *colon = strrchr(name, ':');
-    (void)attributes;
     if (is_stopped(x))
         return;
     if (x->depth == DEPTH_MAX) {
@@ -219,10 +218,9 @@ static void element_started(void *arg, const XML_Char *name, const XML_Char **at
     buf_clear(&x->value);
 }
 
-static void element_ended(void *arg, const XML_Char *name)
+static void element_ended(void *arg, const XML_Char *)
 {
     struct xml_reader *x = arg;
-    (void)name;
     if (is_stopped(x))
         return;
     int rc = value_take(x, x->path[x->depth--], trimmed(buf_slice(&x->value)));
@@ -237,14 +235,9 @@ static void text_found(void *arg, const XML_Char *text, int n)
 }
 
 /* Entities can only be declared there. */
-static void doctype_started(void *arg, const XML_Char *name, const XML_Char *system_id, const XML_Char *public_id,
-                            int has_subset)
+static void doctype_started(void *arg, const XML_Char *, const XML_Char *, const XML_Char *, int)
 {
     struct xml_reader *x = arg;
-    (void)name;
-    (void)system_id;
-    (void)public_id;
-    (void)has_subset;
     stop(x, err_set(x->error, ERR_PROTOCOL, "XML with a document type declaration is not accepted"));
 }
 

@@ -125,15 +125,13 @@ static bool keep_compile(struct sieve_compiler *c, struct sieve_op *op)
     return true;
 }
 
-static enum sieve_outcome keep_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome keep_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     return sieve_store_add(run, (struct sieve_action){.kind = SIEVE_KEEP});
 }
 
-static enum sieve_outcome discard_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome discard_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     run->stage.keep_canceled = true;
     if (sieve_action_find(run, run->stage.first_action, SIEVE_DISCARD))
         return SIEVE_TRUE;

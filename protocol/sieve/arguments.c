@@ -57,13 +57,11 @@ static bool operand_parse(struct sieve_compiler *c, struct operand *operand_r)
         arg->number = c->token.number;
         return sieve_token_next(c);
     }
-    struct buf items = {0}, positions = {0};
+    AUTO_BUF items = {}, positions = {};
     bool ok = items_parse(c, &items, &positions);
     arg->count = (uint32_t)(buf_len(&items) / sizeof *arg->items);
     arg->items = (struct slice *)arena_copy(&c->script->arena, buf_slice(&items)).p;
     arg->positions = (const struct sieve_position *)arena_copy(&c->temporary, buf_slice(&positions)).p;
-    buf_close(&items);
-    buf_close(&positions);
     return ok;
 }
 

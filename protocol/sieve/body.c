@@ -14,9 +14,8 @@ static bool body_compile(struct sieve_compiler *c, struct sieve_op *op)
 }
 
 /* For :count. */
-static enum sieve_outcome part_next(struct sieve_run *run, const struct sieve_op *op, struct slice *value_r)
+static enum sieve_outcome part_next(struct sieve_run *run, const struct sieve_op *, struct slice *value_r)
 {
-    (void)op;
     struct sieve_piece piece;
     int err = sieve_body_next(run->body, &piece);
     if (err)

@@ -3,26 +3,23 @@
 #include "protocol/sieve/compiler.h"
 #include "protocol/sieve/run.h"
 
-static enum sieve_outcome stop_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome stop_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     for (unsigned i = 0; i < run->depth; i++)
         run->frames[i].resume = NULL;
     run->op = NULL;
     return SIEVE_MOVED;
 }
 
-static enum sieve_outcome error_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome error_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     struct slice text = sieve_text_cut(sieve_string(run, SLOT_NAMES), sizeof run->result.error.text);
     return sieve_fail(run, "error command: %.*s", (int)text.n, text.n ? (const char *)text.p : "");
 }
 
 /* The outermost loop visits the message and all its parts, an inner one the parts below the current one. */
-static enum sieve_outcome loop_begin_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome loop_begin_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     if (run->loop_count == SIEVE_LOOPS_MAX)
         return sieve_fail(run, "loops are nested more than %d deep", SIEVE_LOOPS_MAX);
     uint32_t outer = run->loop_count > 0 ? run->loops[run->loop_count - 1].part : 0;
@@ -36,9 +33,8 @@ static enum sieve_outcome loop_begin_run(struct sieve_run *run, const struct sie
     return SIEVE_TRUE;
 }
 
-static enum sieve_outcome loop_end_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome loop_end_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     struct sieve_loop *loop = &run->loops[run->loop_count - 1];
     if (++loop->part < loop->end)
         return SIEVE_TRUE;

@@ -90,9 +90,8 @@ static enum sieve_outcome include_run(struct sieve_run *run, const struct sieve_
     return sieve_frame_push(run, included.script, included.name);
 }
 
-static enum sieve_outcome return_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome return_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     run->op = NULL;
     return SIEVE_MOVED;
 }

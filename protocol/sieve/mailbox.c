@@ -119,9 +119,8 @@ static enum sieve_outcome mailbox_ask(struct sieve_run *run, struct slice name, 
     return outcome == SIEVE_TRUE && ++run->progress.item < count ? SIEVE_AGAIN : outcome;
 }
 
-static enum sieve_outcome mailboxexists_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome mailboxexists_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     struct sieve_strings names = sieve_strings(run, SLOT_MAILBOX);
     struct slice name = names.items[run->progress.item];
     return name_valid(name) ? mailbox_ask(run, name, (struct slice){0}, names.count) : SIEVE_FALSE;
@@ -154,9 +153,8 @@ static enum sieve_outcome metadata_run(struct sieve_run *run, const struct sieve
     return found == SIEVE_TRUE ? sieve_match_single(run, op, buf_slice(&run->unfolded)) : found;
 }
 
-static enum sieve_outcome metadataexists_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome metadataexists_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     struct sieve_strings entries = sieve_strings(run, SLOT_NAMES);
     enum sieve_outcome outcome = annotation_ask(run, entries.items[run->progress.item]);
     return outcome == SIEVE_TRUE && ++run->progress.item < entries.count ? SIEVE_AGAIN : outcome;

@@ -47,13 +47,12 @@ static struct slice words_decode(struct slice raw, struct arena *a)
 {
     if (!needs_decoding(raw))
         return raw;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     text_decode_words(raw, &text);
     struct slice in = buf_slice(&text);
     uint8_t *out = arena_alloc(a, in.n);
     for (size_t i = 0; i < in.n; i++)
         out[i] = in.p[i] ? in.p[i] : ' ';
-    buf_close(&text);
     return slice_make(out, in.n);
 }
 
@@ -123,12 +122,11 @@ static void mime_decode(struct sieve_decoded *d, struct arena *a)
     }
 }
 
-static void date_decode(struct sieve_decoded *d, struct arena *a)
+static void date_decode(struct sieve_decoded *d, struct arena *)
 {
     const uint8_t *semicolon = d->raw.n ? memrchr(d->raw.p, ';', d->raw.n) : NULL;
     struct mime_date date = {0};
 
-    (void)a;
     d->has_date = mime_date_parse(slice_from(d->raw, semicolon ? (size_t)(semicolon - d->raw.p) + 1 : 0), &date);
     d->unix_seconds = date.ms / 1000;
     d->zone_minutes = date.zone / 60;

@@ -102,7 +102,7 @@ static bool recipients_filter(struct sieve_run *run, struct sieve_strings *recip
 /* Rewrites the value of each field of the URI as one percent-encoded line. Text that is not a field is left out. */
 static struct slice uri_repair(struct sieve_run *run, struct slice uri)
 {
-    struct buf out = {0}, decoded = {0}, line = {0};
+    AUTO_BUF out = {}, decoded = {}, line = {};
     size_t query = slice_find(uri, '?');
     uint8_t separator = '?';
     buf_append_slice(&out, slice_first(uri, query));
@@ -123,9 +123,6 @@ static struct slice uri_repair(struct sieve_run *run, struct slice uri)
         separator = '&';
     }
     uri = arena_copy(&run->scratch, buf_slice(&out));
-    buf_close(&out);
-    buf_close(&decoded);
-    buf_close(&line);
     return uri;
 }
 
@@ -168,9 +165,8 @@ static bool method_valid(struct sieve_run *run, struct slice uri)
     return err == 0;
 }
 
-static enum sieve_outcome valid_method_run(struct sieve_run *run, const struct sieve_op *op)
+static enum sieve_outcome valid_method_run(struct sieve_run *run, const struct sieve_op *)
 {
-    (void)op;
     struct sieve_strings uris = sieve_strings(run, SLOT_METHOD);
     if (!method_valid(run, uris.items[run->progress.item++]))
         return SIEVE_FALSE;

@@ -35,10 +35,8 @@ static void *arena_malloc(size_t n, void *arena)
     return arena_alloc(arena, n);
 }
 
-static void arena_free(void *p, void *arena)
+static void arena_free(void *, void *)
 {
-    (void)p;
-    (void)arena;
 }
 
 void *sieve_regex_allocator(struct arena *arena)

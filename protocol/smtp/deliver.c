@@ -410,7 +410,7 @@ static void sent_place(struct smtp *m, uint64_t lent)
 /* What mailctl trace shows beside the client. In the transaction's arena. */
 static const char *trace_summary(struct smtp *m)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     size_t quarantined = smtp_forwards_quarantined(&m->tx);
 
     if (smtp_is_relayed(m))
@@ -420,9 +420,7 @@ static const char *trace_summary(struct smtp *m)
     if (quarantined > 0)
         buf_printf(&text, "quarantined=%zu ", quarantined);
     buf_append_str(&text, m->check.summary);
-    const char *summary = arena_str(&m->tx.arena, slice_trim(buf_slice(&text)));
-    buf_close(&text);
-    return summary;
+    return arena_str(&m->tx.arena, slice_trim(buf_slice(&text)));
 }
 
 static void deliver_start(struct smtp *m, enum special_use use)

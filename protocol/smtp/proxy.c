@@ -366,9 +366,8 @@ static void chunk_answered(struct smtp *m, struct slice reply)
     smtp_resume(m);
 }
 
-static void drained(struct smtp *m, struct slice none)
+static void drained(struct smtp *m, struct slice)
 {
-    (void)none;
     m->passage.full = false;
     smtp_block(m);
 }

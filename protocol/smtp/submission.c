@@ -152,7 +152,7 @@ size_t smtp_submission_header(const struct smtp *m, struct slice message, struct
 {
     struct slice header = slice_first(message, header_length(message));
     struct header_field field;
-    struct buf ascii = {0}, rewritten = {0};
+    AUTO_BUF ascii = {}, rewritten = {};
     size_t done = 0, at = 0, length = header.n;
 
     if (m->behalf.rewritten) {
@@ -169,7 +169,5 @@ size_t smtp_submission_header(const struct smtp *m, struct slice message, struct
         done = at;
     }
     buf_append_slice(out, slice_from(header, done));
-    buf_close(&ascii);
-    buf_close(&rewritten);
     return length;
 }

@@ -13,11 +13,10 @@ void stall_heard(struct peer *p)
     p->answered_ms = clock_steady_ms();
 }
 
-static void probe_answered(void *arg, int status, struct slice payload)
+static void probe_answered(void *arg, int status, struct slice)
 {
     struct probe *probe = arg;
     struct peer *p = bulk_peer_find(probe->b, probe->peer);
-    (void)payload;
     mem_free(probe);
     if (!p)
         return;

@@ -67,15 +67,13 @@ static void on_tls_ready(void *arg)
     finish(p);
 }
 
-static size_t on_read(void *arg, struct slice in)
+static size_t on_read(void *, struct slice in)
 {
-    (void)arg;
     return in.n;
 }
 
-static void on_closed(void *arg, int status, const char *why)
+static void on_closed(void *arg, int, const char *)
 {
-    (void)status, (void)why;
     finish(arg);
 }
 

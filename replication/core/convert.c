@@ -18,9 +18,8 @@ static const char *path_of(char out[PATH_BYTES], const char *dir, const char *na
 
 /* ---- the old node ---- */
 
-static int command_found(void *arg, struct slice command)
+static int command_found(void *, struct slice)
 {
-    (void)arg, (void)command;
     return ERR_EXISTS;
 }
 

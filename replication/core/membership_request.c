@@ -49,12 +49,11 @@ void member_request_finish(struct member_wait *w, int status, const char *text, 
         w->m->impl = NULL;
         task_post(w->m->home, &w->m->task);
     } else {
-        struct buf b = {0};
+        AUTO_BUF b = {};
         buf_put_u32(&b, (uint32_t)status);
         buf_put_bytes(&b, slice_str(text ? text : ""));
         buf_put_bytes(&b, slice_str(token ? token : ""));
         core_answer(w->r, w->origin, buf_slice(&b), (struct slice){NULL, 0});
-        buf_close(&b);
     }
     mem_free(w->name);
     mem_free(w->address);

@@ -67,9 +67,8 @@ static int state_behind(struct err_detail *e)
 
 /* ---- applying ---- */
 
-static void ignore(void *arg)
+static void ignore(void *)
 {
-    (void)arg;
 }
 
 static void failed(void *arg, int status, const char *why)

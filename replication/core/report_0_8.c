@@ -27,13 +27,12 @@ bool report_0_8_tell(struct link *l, const struct member_report *own)
     if (link_peer_format(l) > FORMAT)
         return false;
     for (unsigned kind = 0; kind < PART_KINDS; kind++) {
-        struct buf part = {};
+        AUTO_BUF part = {};
         buf_append_slice(&part, kind == PART_OFFER ? slice_first(own->parts[kind], CHECKSUM_AT) : own->parts[kind]);
         if (kind == PART_OFFER)
             buf_put_u64(&part, checksum64(own->parts[PART_CONFIG]));
         if (own->parts[kind].n > 0)
             link_send(l, LINK_TELL, slice_str(prefixes[kind]), buf_slice(&part));
-        buf_close(&part);
     }
     return true;
 }

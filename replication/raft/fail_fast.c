@@ -31,45 +31,39 @@ uint64_t replication_raft_memory(void)
     return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
-static void *heap_malloc(void *data, size_t size)
+static void *heap_malloc(void *, size_t size)
 {
-    (void)data;
     return counted(mem_alloc(size), 1);
 }
 
-static void *heap_calloc(void *data, size_t count, size_t size)
+static void *heap_calloc(void *, size_t count, size_t size)
 {
     size_t total;
-    (void)data;
     if (__builtin_mul_overflow(count, size, &total))
         mem_lacking(0);
     return counted(mem_zalloc(total), 1);
 }
 
-static void *heap_realloc(void *data, void *p, size_t size)
+static void *heap_realloc(void *, void *p, size_t size)
 {
-    (void)data;
     return counted(mem_realloc(counted(p, -1), size), 1);
 }
 
-static void *heap_aligned_alloc(void *data, size_t alignment, size_t size)
+static void *heap_aligned_alloc(void *, size_t alignment, size_t size)
 {
-    (void)data;
     void *p = aligned_alloc(alignment, size);
     if (!p)
         mem_lacking(size);
     return counted(p, 1);
 }
 
-static void heap_free(void *data, void *p)
+static void heap_free(void *, void *p)
 {
-    (void)data;
     mem_free(counted(p, -1));
 }
 
-static void heap_aligned_free(void *data, size_t alignment, void *p)
+static void heap_aligned_free(void *, size_t, void *p)
 {
-    (void)data, (void)alignment;
     free(counted(p, -1));
 }
 

@@ -45,9 +45,8 @@ static void index_put(const struct mirror_place *p, const struct mirror_item *it
 }
 
 /* The source has been restored. The next round sends the account again. */
-static void index_remove(const struct mirror_place *p, struct slice key)
+static void index_remove(const struct mirror_place *p, struct slice)
 {
-    (void)key;
     account_erase(p->store, batch_account(p->store, p->account));
 }
 
@@ -75,9 +74,8 @@ static void order_put(const struct mirror_place *p, const struct mirror_item *it
         email_order_set(p->store, p->account, p->mailbox, get_le32(item->value.p));
 }
 
-static void order_remove(const struct mirror_place *p, struct slice key)
+static void order_remove(const struct mirror_place *p, struct slice)
 {
-    (void)key;
     email_order_set(p->store, p->account, p->mailbox, 0);
 }
 

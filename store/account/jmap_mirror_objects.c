@@ -77,11 +77,10 @@ static void object_remove(const struct mirror_place *p, struct slice key)
                  (Merlion__ObjectSet){.type = (uint32_t)get_be64(key.p), .id = get_be64(key.p + 8), .destroy = true});
 }
 
-static bool object_report(const struct mirror_place *p, const struct log_record *r, struct mirror_changes *c)
+static bool object_report(const struct mirror_place *, const struct log_record *r, struct mirror_changes *c)
 {
     struct key k;
     struct slice key = key_pair(&k, r->type, r->id);
-    (void)p;
     return r->type < EMAIL_TYPE_IDENTITY || mirror_changed(c, key, key);
 }
 

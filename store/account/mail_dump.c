@@ -37,9 +37,8 @@ bool mail_dump_open(struct account_dump *d)
     return mailbox_dump(d, &stream_type_open, d->mailbox, d->mailbox->keywords.packed);
 }
 
-static bool uidl_take(void *record, uint32_t uid, struct slice uidl)
+static bool uidl_take(void *record, uint32_t, struct slice uidl)
 {
-    (void)uid;
     ((struct stream_message *)record)->uidl = uidl;
     return false;
 }

@@ -8,7 +8,7 @@ bool meetings_review_add(struct arena *a, Merlion__Command *command, bool is_imp
 {
     const Merlion__DavWrite *w = command->dav_write;
     struct schedule_job job = {.kind = SCHEDULE_REVIEW, .created_s = clock_wall_ms() / 1000};
-    struct buf accounts = {0}, uids = {0};
+    AUTO_BUF accounts = {}, uids = {};
     for (size_t i = 0; i < w->n_changes; i++) {
         const Merlion__DavItem *item = w->changes[i]->item;
         if (!item || !item->schedule_tag[0] || item->end_s < job.created_s)
@@ -24,7 +24,5 @@ bool meetings_review_add(struct arena *a, Merlion__Command *command, bool is_imp
         merlion__schedule_step__init(command->schedule = arena_alloc(a, sizeof *command->schedule));
         command->schedule->add = (ProtobufCBinaryData){packed.n, (uint8_t *)packed.p};
     }
-    buf_close(&accounts);
-    buf_close(&uids);
     return job.owner != 0;
 }

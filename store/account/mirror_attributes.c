@@ -9,16 +9,14 @@
 /* ---- values with local ids ---- */
 
 /* Grants name a domain by this id, so a peer must not choose it. */
-static bool domain_id_export(const struct mirror_place *p, struct slice value, struct buf *out)
+static bool domain_id_export(const struct mirror_place *, struct slice, struct buf *out)
 {
-    (void)p, (void)value;
     buf_put_u8(out, 1);
     return true;
 }
 
-static bool domain_id_import(const struct mirror_place *p, struct slice value, struct buf *out)
+static bool domain_id_import(const struct mirror_place *p, struct slice, struct buf *out)
 {
-    (void)value;
     buf_printf(out, "%llu %lld", (unsigned long long)p->store->modseq, (long long)p->store->st.time_ms);
     struct body_hash hash = body_hash_of(buf_slice(out));
     buf_clear(out);
@@ -169,9 +167,8 @@ static void imports_scan(const struct mirror_place *p, struct mirror_scan *scan)
                IMPORTS_END);
 }
 
-static void no_summary(const struct mirror_place *p, struct buf *out)
+static void no_summary(const struct mirror_place *, struct buf *)
 {
-    (void)p, (void)out;
 }
 
 static void item_put(const struct mirror_place *p, const struct mirror_item *item)

@@ -282,10 +282,8 @@ static const struct mirror_section releases = {.name = "releases",
 
 /* ---- who has had each address (store/address_history.h) ---- */
 
-static bool history_convert(const struct mirror_place *p, struct mirror_scan *scan, struct mirror_item *item)
+static bool history_convert(const struct mirror_place *, struct mirror_scan *, struct mirror_item *item)
 {
-    (void)p;
-    (void)scan;
     return record_bytes_read(item->value, &item->value);
 }
 

@@ -49,10 +49,9 @@ static void role_put(const struct mirror_place *p, const struct mirror_item *ite
         attribute_store(p->store, owner_cluster(), role_key(p->account, name), buf_slice(&grant));
 }
 
-static void role_remove(const struct mirror_place *p, struct slice key)
+static void role_remove(const struct mirror_place *p, struct slice)
 {
     char name[ROLE_KEY_SIZE];
-    (void)key;
     batch_attribute_set(p->store, owner_cluster(), role_key(p->account, name), SLICE_LITERAL(""));
 }
 

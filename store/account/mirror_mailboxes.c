@@ -122,9 +122,8 @@ static bool entry_read(const struct mirror_place *p, const struct mirror_item *i
             (!e->origin.n || record_origin_read(e->origin, &(struct store_origin){0})));
 }
 
-static bool change_found(void *arg, const struct store_message *m)
+static bool change_found(void *arg, const struct store_message *)
 {
-    (void)m;
     *(bool *)arg = true;
     return false;
 }

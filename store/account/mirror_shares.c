@@ -78,12 +78,11 @@ static void member_each(const struct mirror_place *p,
 
 /* ---- shares ---- */
 
-static bool share_emit(const struct mirror_place *p, const struct member *m, void *arg)
+static bool share_emit(const struct mirror_place *, const struct member *m, void *arg)
 {
     struct key k;
     struct mirror_scan *scan = arg;
     struct share_record share = m->share;
-    (void)p;
     share.id = 1;
     record_share_write(&scan->value, &share);
     return value_emit(scan, key_u64(&k, m->global));
@@ -131,9 +130,8 @@ static void foreign_scan(const struct mirror_place *p, struct mirror_scan *scan)
                 return;
 }
 
-static void foreign_put(const struct mirror_place *p, const struct mirror_item *item)
+static void foreign_put(const struct mirror_place *, const struct mirror_item *)
 {
-    (void)p, (void)item;
 }
 
 static void foreign_remove(const struct mirror_place *p, struct slice key)
@@ -265,12 +263,11 @@ struct seen_query {
     struct mirror_changes *changes;
 };
 
-static bool seen_report(const struct mirror_place *p, const struct member *m, void *arg)
+static bool seen_report(const struct mirror_place *, const struct member *m, void *arg)
 {
     struct key first;
     struct key last;
     const struct seen_query *q = arg;
-    (void)p;
     return m->reader.turned <= q->since ||
            mirror_changed(q->changes, key_uid(&first, m->global, 0), key_uid(&last, m->global, UINT32_MAX));
 }

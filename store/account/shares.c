@@ -20,9 +20,8 @@ static void drop(struct store *s, struct account *a)
 }
 
 /* To its members, the account's mailboxes have other names now. */
-static size_t renamed(struct store *s, struct account *a, struct slice old_address)
+static size_t renamed(struct store *s, struct account *a, struct slice)
 {
-    (void)old_address;
     return members_notify(s, a->id);
 }
 
@@ -90,10 +89,9 @@ static bool acl_dump(void *arg, const struct store_mailbox *m)
     return d->status == 0;
 }
 
-static bool share_dump(void *arg, struct slice address, const struct store_sharing *s)
+static bool share_dump(void *arg, struct slice, const struct store_sharing *s)
 {
     struct account_dump *d = arg;
-    (void)address;
     if (grant_dump(d, &share_type, s, SLICE_LITERAL("")) && !d->skipped && s->member_id == d->account->id)
         store_mailbox_each(d->view, s->account, acl_dump, d);
     return d->status == 0;

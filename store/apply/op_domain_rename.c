@@ -191,15 +191,13 @@ static void address_move(struct step *st, struct slice key, struct slice value)
     st->rename.moved++;
 }
 
-static void targets_rewrite(struct step *st, struct slice key, struct slice value)
+static void targets_rewrite(struct step *st, struct slice key, struct slice)
 {
-    (void)value;
     st->work += retarget_alias(st->s, &st->retarget, key);
 }
 
-static void catch_all_rewrite(struct step *st, struct slice key, struct slice value)
+static void catch_all_rewrite(struct step *st, struct slice key, struct slice)
 {
-    (void)value;
     retarget_catch_all(st->s, &st->retarget, key);
     st->work += WORK_PER_MESSAGE;
 }

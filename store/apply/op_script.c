@@ -213,7 +213,7 @@ void filters_follow_rename(struct store *s, uint64_t account, struct slice from,
         struct key k;
         struct slice v;
         struct slice text;
-        struct buf renamed = {0};
+        AUTO_BUF renamed = {};
         const char *why;
         if (key_starts(script->name, SLICE_LITERAL("account-filters")) &&
             batch_get(s, TABLE_SCRIPT, key_u64(&k, script->version), &v) && record_script_read(v, &text) &&
@@ -228,7 +228,6 @@ void filters_follow_rename(struct store *s, uint64_t account, struct slice from,
             script->modified_ms = s->st.time_ms;
             changed = true;
         }
-        buf_close(&renamed);
     }
     if (changed)
         directory_save(s, &d);

@@ -163,13 +163,12 @@ struct store_queue_item queue_item_of(struct store *s, const char *sender, const
 
 void queue_leg_enter(struct store *s, struct queue_leg_record *l, const Merlion__QueueLeg *in)
 {
-    struct buf packed = {0};
+    AUTO_BUF packed = {};
     for (size_t k = 0; k < in->n_recipients; k++)
         queue_recipient_pack(s, in->recipients[k], &packed);
     l->l.recipient_n = (unsigned)in->n_recipients;
     l->recipients = buf_slice(&packed);
     queue_leg_add(s, l);
-    buf_close(&packed);
 }
 
 static void quarantine_enter(struct store *s, struct store_queue_item *i)

@@ -68,7 +68,7 @@ static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct sli
     struct slice dormant = {0};
     size_t work = unlink_alias(s, key, value, &emptied, &dormant);
     if (emptied) {
-        struct buf address = {0};
+        AUTO_BUF address = {};
         size_t domain_n = slice_find(key, 0);
         buf_append_slice(&address, slice_from(key, domain_n + 1));
         buf_append_byte(&address, '@');
@@ -83,7 +83,6 @@ static size_t alias_sweep(struct store *s, const struct sweep *sweep, struct sli
             dormant_begin(s, buf_slice(&address), dormant);
         else
             dormant_forget(s, buf_slice(&address));
-        buf_close(&address);
     }
     return work;
 }

@@ -187,7 +187,7 @@ const uint64_t *retry_reduce(struct store *s, Merlion__Deliver *d, size_t *n_r)
 void retry_remember(struct store *s, const Merlion__Deliver *d, const int32_t *status)
 {
     struct recent_record r;
-    struct buf new = {0}, targets = {0};
+    AUTO_BUF new = {}, targets = {};
     if (!fingerprint_given(d))
         return;
     bool live = recent_get(s, d, &r);
@@ -199,8 +199,6 @@ void retry_remember(struct store *s, const Merlion__Deliver *d, const int32_t *s
     targets_merge(r.targets, buf_slice(&new), &targets);
     neighbours_drop(s, binary_slice(d->fingerprint));
     recent_put(s, d, time_ms, buf_slice(&targets));
-    buf_close(&new);
-    buf_close(&targets);
 }
 
 void op_told(struct store *s, const Merlion__Command *c, Merlion__Result *r)

@@ -28,9 +28,8 @@ static bool position_read(struct slice value, struct position_record *p)
     return (version == 1 || (version == 2 && read_u64(&in) == checksum)) && !in.failed && in.in.n == 0;
 }
 
-static int table_number(void *arg, struct slice name)
+static int table_number(void *, struct slice name)
 {
-    (void)arg;
     for (int t = 0; t < OLD_TABLE_N; t++)
         if (slice_eq(name, slice_str(table_name((enum table)t))))
             return t;

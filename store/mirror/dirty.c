@@ -143,9 +143,8 @@ void mirror_dirty_add_all(struct mirror_dirty *d)
     d->full_until = d->round + 1;
 }
 
-static bool goes_on(void *arg)
+static bool goes_on(void *)
 {
-    (void)arg;
     return true;
 }
 

@@ -19,12 +19,11 @@ static bool is_known(struct store_view *v, struct arena *a, struct slice address
 
 bool store_target_is_dead(struct store_view *v, struct slice alias, struct slice target)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct store_domain d;
     bool live = is_known(v, &a, target) || store_target_is_everyone(v, alias, target) ||
                 (store_domain_find(v, store_domain_primary(v, address_domain(target)), &d) == 0 && d.catch_all.n > 0 &&
                  is_known(v, &a, d.catch_all));
-    arena_close(&a);
     return !live;
 }
 
@@ -38,7 +37,7 @@ struct walk {
 static bool is_finding(struct walk *w, struct slice key, struct slice value)
 {
     struct address_record r;
-    struct buf alias = {0};
+    AUTO_BUF alias = {};
     unsigned counts[2] = {0};
     if (!view_whole(w->v, TABLE_ADDRESS, record_address_read(value, &r)) || r.kind != ADDRESS_ALIAS ||
         view_hides_domain(w->v, slice_first(key, slice_find(key, 0))))
@@ -50,9 +49,7 @@ static bool is_finding(struct walk *w, struct slice key, struct slice value)
         struct slice target = split_next(&rest, 0);
         counts[store_target_is_dead(w->v, buf_slice(&alias), target)]++;
     }
-    bool found = w->each(w->arg, buf_slice(&alias), counts[false], counts[true]);
-    buf_close(&alias);
-    return found;
+    return w->each(w->arg, buf_slice(&alias), counts[false], counts[true]);
 }
 
 static void position_set(struct store_forward_search *search, struct slice key)

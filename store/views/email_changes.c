@@ -305,14 +305,13 @@ static bool threads_settle(struct scope *s, struct items *all, struct position e
     struct items later = {.at = mem_alloc(sizeof *later.at), .capacity = 1};
     bool is_known = !log_read(s, &later, EMAIL_CHANGES_MAX, &end);
     for (struct item *thread = all->at; is_known && thread < all->at + all->n; thread++) {
-        struct arena a = {0};
+        AUTO_ARENA a = {};
         struct email_entry *entries;
         const struct item *since = item_find(&later, &thread->change);
         int64_t n = (int64_t)store_thread_get(s->v, &a, s->account, thread->change.id, &entries);
         n -= since ? since->gained : 0;
         thread->was = n > thread->gained;
         thread->is = n > 0;
-        arena_close(&a);
     }
     mem_free(later.at);
     return is_known;

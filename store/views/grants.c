@@ -86,9 +86,8 @@ bool token_is_only_for(struct slice stored, struct slice domain_id)
     return token_record_decode(stored, &t) && grant_is_only_there(grant_scope_of(t.grant, domain_id));
 }
 
-static bool token_count(void *arg, struct slice name, struct slice value)
+static bool token_count(void *arg, struct slice, struct slice)
 {
-    (void)name, (void)value;
     ++*(unsigned *)arg;
     return true;
 }

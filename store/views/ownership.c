@@ -72,9 +72,8 @@ void store_view_show_copies(struct store_view *v)
     v->shows_copies = true;
 }
 
-static bool pairing_add(void *sum, struct slice name, struct slice value)
+static bool pairing_add(void *sum, struct slice name, struct slice)
 {
-    (void)value;
     *(uint64_t *)sum ^= checksum64(name);
     return true;
 }

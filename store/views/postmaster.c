@@ -84,11 +84,10 @@ static bool domain_see(void *arg, const struct store_domain *d)
     struct survey *s = arg;
     s->has_domains = true;
     if (slice_eq(store_domain_primary(s->view, d->name), d->name) && store_postmaster_is_missing(s->view, d->name)) {
-        struct buf address = {};
+        AUTO_BUF address = {};
         buf_append_str(&address, "postmaster@");
         buf_append_slice(&address, d->name);
         s->each(s->arg, buf_slice(&address));
-        buf_close(&address);
     }
     return --s->domains_left > 0;
 }

@@ -51,12 +51,11 @@ static struct freed_name paired_freed(struct store_view *v, struct arena *a, str
             continue;
         if (freed.successor.n > 0) {
             const size_t at = slice_find(freed.successor, '@');
-            struct buf text = {};
+            AUTO_BUF text = {};
             buf_append_slice(&text, slice_first(freed.successor, at));
             buf_append_slice(&text, slice_from(slice_first(address, slice_find(address, '@')), slice_find(name, '@')));
             buf_append_slice(&text, slice_from(freed.successor, at));
             freed.successor = arena_copy(a, buf_slice(&text));
-            buf_close(&text);
         }
         return freed;
     }

@@ -392,12 +392,11 @@ static void abuse_go_on(struct store_list *l, struct store_view *v, const struct
 {
     if (has_found_since(l, s) || was_denied_since(l, s))
         return;
-    struct buf postmaster = {};
+    AUTO_BUF postmaster = {};
     buf_append_str(&postmaster, "postmaster@");
     buf_append_slice(&postmaster, address_domain(slice_make(s->text, s->n)));
     l->no_first_user = true;
     look_up(l, v, buf_slice(&postmaster));
-    buf_close(&postmaster);
 }
 
 /* RFC 5321 4.5.1: mail for postmaster is taken within the allowance over quota. But mail that the domain's own postmaster list
@@ -541,7 +540,7 @@ enum resolve store_resolve_gated(struct store_view *v, struct slice address, str
 bool store_postmaster_is_missing(struct store_view *v, struct slice domain)
 {
     struct store_list l;
-    struct buf address = {0};
+    AUTO_BUF address = {};
     buf_append_str(&address, domain.n > 0 ? "postmaster@" : "postmaster");
     buf_append_slice(&address, domain);
     list_init(&l, v, buf_slice(&address), 1, NULL);
@@ -549,7 +548,6 @@ bool store_postmaster_is_missing(struct store_view *v, struct slice domain)
     steps_run(&l, v, UINT32_MAX / 2);
     enum resolve r = verdict(&l);
     list_close(&l);
-    buf_close(&address);
     return r == RESOLVE_UNKNOWN || r == RESOLVE_LOCKED;
 }
 

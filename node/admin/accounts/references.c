@@ -86,10 +86,9 @@ static struct slice address_mentioned(const struct search *s, struct slice text)
 
 /* ---- aliases ---- */
 
-static bool other_address_visit(void *arg, struct slice alias, struct slice targets)
+static bool other_address_visit(void *arg, struct slice alias, struct slice)
 {
     struct search *s = arg;
-    (void)targets;
     if (store_text_leads_only_to(s->v, alias, &s->account))
         json_array_append_new(s->addresses, admin_text(alias));
     return json_array_size(s->addresses) < REFERRERS_MAX;

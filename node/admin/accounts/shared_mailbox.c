@@ -44,9 +44,8 @@ static int members_check(struct admin_call *c, struct store_view *v, struct err_
     return 0;
 }
 
-static bool member_see(void *arg, const struct store_sharing *s)
+static bool member_see(void *arg, const struct store_sharing *)
 {
-    (void)s;
     *(bool *)arg = true;
     return false;
 }

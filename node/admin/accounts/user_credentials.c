@@ -57,10 +57,9 @@ static unsigned tokens_search(const struct admin_call *c, struct token_search s)
     return s.n;
 }
 
-static bool suspended_see(void *arg, struct slice name, struct slice stored)
+static bool suspended_see(void *arg, struct slice name, struct slice)
 {
     struct token_search *s = arg;
-    (void)stored;
     if (s->names)
         json_array_append_new(s->names, admin_text(slice_from(name, strlen(LEAVER_TOKEN_PREFIX TOKEN_PREFIX))));
     if (s->set && s->set->n_changes < TOKEN_REMOVALS_MAX)

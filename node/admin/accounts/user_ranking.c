@@ -35,9 +35,8 @@ struct user_ranking {
     struct candidate best[]; /* 2 * limit */
 };
 
-static uint64_t address_key(struct store_user_cursor *c, struct entry user)
+static uint64_t address_key(struct store_user_cursor *, struct entry user)
 {
-    (void)c;
     return ~user.position;
 }
 

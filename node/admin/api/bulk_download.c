@@ -113,7 +113,7 @@ static void mailbox_write(void *download)
 static void page_write(void *download)
 {
     struct download *d = download;
-    struct buf data = {0}, path = {0};
+    AUTO_BUF data = {}, path = {};
     interchange_write_page(&d->writer, d->co->data, &data);
     buf_append_slice(&path, json_get_slice(d->co->data, "file"));
     buf_append_str(&path, interchange_suffix(d->writer.format));
@@ -125,8 +125,6 @@ static void page_write(void *download)
         zip_entry_write(&d->zip, buf_slice(&data), &d->out);
     if (json_get_bool(d->co->data, "last"))
         file_end(d);
-    buf_close(&data);
-    buf_close(&path);
 }
 
 static void directory_write(void *download)
@@ -191,13 +189,12 @@ static int pass_run(struct download *d)
     d->has_news = false;
     for (json_t *args = json_object(); args;) {
         rc = step_call(d, "mailboxes", args);
-        json_t *page = json_incref(d->co->data);
+        json_auto_t *page = json_incref(d->co->data);
         const json_t *rows = json_object_get(page, "mailboxes");
         for (size_t i = 0; i < json_array_size(rows) && rc == 0; i++)
             rc = mailbox_send(d, json_array_get(rows, i));
         json_t *last = json_object_get(json_array_get(rows, json_array_size(rows) - 1), "name");
         args = rc == 0 && json_get_bool(page, "more") ? json_pack("{s:O}", "after", last) : NULL;
-        json_decref(page);
     }
     return rc;
 }

@@ -111,17 +111,15 @@ void *api_secret_state(struct api_coroutine *co, size_t size)
     return co->state;
 }
 
-static void steps_run(struct frame *f, void *arg)
+static void steps_run(struct frame *, void *arg)
 {
     struct api_coroutine *co = arg;
-    (void)f;
     co->steps(co);
 }
 
-static void steps_end(struct frame *f, void *arg)
+static void steps_end(struct frame *, void *arg)
 {
     struct api_coroutine *co = arg;
-    (void)f;
     admin_client_close(&co->client);
     json_decref(co->data);
     if (co->state)

@@ -110,7 +110,7 @@ static void verb_describe(json_t *operation, const struct api_target *t)
     json_t *body =
         json_pack("{s:s, s:{}, s:[], s:b}", "type", "object", "properties", "required", "additionalProperties", false);
     for (const struct admin_arg *a = verb->args; a < verb->args + ADMIN_ARGS_MAX && a->name; a++) {
-        json_t *schema = arg_schema(a);
+        json_auto_t *schema = arg_schema(a);
         if (admin_path_has_parameter(t->path, a->name)) {
             parameter_add(operation, t, a->name, true, schema);
         } else if (!t->show_only && admin_route_accepts(verb, a)) {
@@ -118,7 +118,6 @@ static void verb_describe(json_t *operation, const struct api_target *t)
             if (a->required)
                 json_array_append_new(json_object_get(body, "required"), json_string(a->name));
         }
-        json_decref(schema);
     }
     arguments_set(operation, t, body);
     json_object_set_new(operation, "summary",
@@ -141,10 +140,9 @@ static void endpoint_describe(json_t *operation, const struct api_target *t)
     json_t *responses = json_object_get(operation, "responses");
     for (const char *at = strchr(t->path, '{'); at; at = strchr(at + 1, '{')) {
         char name[64];
-        json_t *schema = route_schema_parse("string");
+        json_auto_t *schema = route_schema_parse("string");
         snprintf(name, sizeof name, "%.*s", (int)strcspn(at + 1, "}"), at + 1);
         parameter_add(operation, t, name, true, schema);
-        json_decref(schema);
     }
     if (e->request_schema)
         arguments_set(operation, t, checked(route_schema_load(e->request_schema)));

@@ -186,13 +186,11 @@ bool session_credentials_check(struct session_flow *f, const char *address, cons
 
 static bool has_role(const struct api_request *r, uint64_t account)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     struct principal p;
     if (store_view_open(r->host->services->store, &v) != 0)
         return false;
-    bool found = principal_of_account(v, account, &p) == 0 && p.role != ROLE_USER;
-    store_view_close(&v);
-    return found;
+    return principal_of_account(v, account, &p) == 0 && p.role != ROLE_USER;
 }
 
 void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc)

@@ -64,7 +64,7 @@ void apply_cluster_take(struct apply *a, unsigned line, json_t *object)
     *a->cluster = (struct apply_item){.kind = APPLY_KINDS, .line = line, .name = "cluster"};
     for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
         const char *name = json_object_iter_key(at);
-        struct buf known = {0};
+        AUTO_BUF known = {};
         if (strcmp(name, "cluster") == 0) {
             if (!json_is_true(json_object_iter_value(at)))
                 apply_wrong(a, line, "cluster: expected true");
@@ -73,7 +73,6 @@ void apply_cluster_take(struct apply *a, unsigned line, json_t *object)
             apply_wrong(a, line, "unknown cluster field \"%s\"; valid fields: %s", name,
                         (const char *)buf_slice(&known).p);
         }
-        buf_close(&known);
     }
 }
 

@@ -377,12 +377,11 @@ static void object_take(struct apply *a, unsigned line, json_t *root)
     } else if (kind >= 0 && json_object_get(root, "cluster")) {
         apply_cluster_take(a, line, root);
     } else if (kind < 0 || !apply_types_read(a, line, root)) {
-        struct buf keys = {0};
+        AUTO_BUF keys = {};
         apply_types_list(&keys);
         apply_wrong(a, line,
                     "each line must have exactly one of \"domain\", \"user\", \"alias\", \"share\", \"setting\"%.*s",
                     (int)buf_len(&keys), (const char *)buf_slice(&keys).p);
-        buf_close(&keys);
     }
 }
 

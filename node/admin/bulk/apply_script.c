@@ -105,7 +105,7 @@ static const char *role_take(const struct apply_line *line, struct declared *d)
 static const char *text_take(struct apply *a, const struct apply_line *line, struct declared *d)
 {
     const char *text = field(line, "text"), *encoded = field(line, "base64");
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
 
     d->has_text = text || encoded;
     d->text = slice_str(text);
@@ -115,7 +115,6 @@ static const char *text_take(struct apply *a, const struct apply_line *line, str
         return "specify \"text\" or \"base64\", not both";
     int rc = base64_decode(slice_str(encoded), STORE_SCRIPT_MAX, &decoded);
     d->text = arena_copy(&a->arena, buf_slice(&decoded));
-    buf_close(&decoded);
     return rc == 0 ? NULL : "base64: expected up to 1 MiB in base64";
 }
 
@@ -251,7 +250,7 @@ static bool owner_write(void *arg, const struct store_sieve *s)
     struct store_script script;
 
     for (struct slice rest = s->scripts; store_script_next(&rest, &script);) {
-        struct buf encoded = {0};
+        AUTO_BUF encoded = {};
         if (store_script_text(w->v, script.version, &text) != 0)
             continue;
         bool is_text = utf8_valid(text) && slice_find(text, 0) == text.n;
@@ -261,7 +260,6 @@ static bool owner_write(void *arg, const struct store_sieve *s)
                          json_pack("{s:o, s:o, s:s, s:o}", "script", admin_text(script.name), "owner",
                                    admin_text(owner), "role", script_role_names[script.role],
                                    is_text ? "text" : "base64", admin_text(is_text ? text : buf_slice(&encoded))));
-        buf_close(&encoded);
     }
     return true;
 }

@@ -166,9 +166,8 @@ static void grants_walk(struct walk *w)
     store_attribute_each(w->v, owner_cluster(), SLICE_LITERAL(ROLE_PREFIX), SLICE_LITERAL(""), grant_visit, w);
 }
 
-static void role_prune(struct apply *a, struct slice address, const struct grant *g)
+static void role_prune(struct apply *a, struct slice address, const struct grant *)
 {
-    (void)g;
     if (!apply_is_declared(a, WHAT, address) && apply_user_stays(a, a->preview.view, address))
         change_add(a, (struct apply_change){.subject = arena_str(&a->arena, address), .pruned = "role"}, NULL, true);
 }

@@ -36,13 +36,12 @@ static json_t *changes_scan(const struct admin_call *c)
     json_t *rows = json_array();
     uint64_t below = 0;
     for (bool more = true; more;) {
-        struct store_view *v;
+        AUTO_VIEW v = nullptr;
         if (store_view_open(c->host->services->store, &v)) {
             json_decref(rows);
             return NULL;
         }
         more = changes_collect(v, admin_arg_string(&c->request, "name"), &below, rows);
-        store_view_close(&v);
     }
     return rows;
 }

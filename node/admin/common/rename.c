@@ -12,10 +12,9 @@ void rename_begin(struct admin_call *c, admin_handler *then)
     static const char *const names[] = {"old", "new", "name", "domain"};
     char lower[ADMIN_ADDRESS_MAX];
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        json_t *ascii = admin_ascii(json_object_get(c->request.args, names[i]));
+        json_auto_t *ascii = admin_ascii(json_object_get(c->request.args, names[i]));
         if (ascii && json_string_length(ascii) < sizeof lower)
             json_object_set_new(c->request.args, names[i], admin_text(admin_lower(json_string_value(ascii), lower)));
-        json_decref(ascii);
     }
     admin_synced(c, then);
 }

@@ -5,25 +5,22 @@ static struct background_job *job_of(struct admin_client *client)
     return container_of(client, struct admin_scheduled, client)->job;
 }
 
-static void succeeded(struct admin_client *client, json_t *data)
+static void succeeded(struct admin_client *client, json_t *)
 {
-    (void)data;
     background_finish(job_of(client), 0);
 }
 
 /* admin_fail has logged it. */
-static void failed(struct admin_client *client, int code, const char *text, const char *hint)
+static void failed(struct admin_client *client, int code, const char *text, const char *)
 {
     const struct admin_scheduled *s = container_of(client, struct admin_scheduled, client);
-    (void)hint;
     if (s->retry_ms)
         s->job->rest_ms = s->retry_ms;
     background_finish(s->job, err_set(&s->job->error, code, "%s", text));
 }
 
-static void progressed(struct admin_client *client, json_t *progress)
+static void progressed(struct admin_client *client, json_t *)
 {
-    (void)progress;
     background_progress(job_of(client));
 }
 

@@ -35,10 +35,9 @@ struct clearing {
     Merlion__Command *command;
 };
 
-static bool attribute_clear(void *arg, struct slice name, struct slice value)
+static bool attribute_clear(void *arg, struct slice name, struct slice)
 {
     struct clearing *c = arg;
-    (void)value;
     if (account_part_of_attribute(name) == account_parts[c->l->part])
         lifecycle_unset(c->l, c->command, arena_str(&c->l->arena, name));
     return c->command->attributes_set->n_changes < ATTRIBUTE_CHANGES_MAX;

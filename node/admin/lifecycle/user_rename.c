@@ -38,9 +38,8 @@ static json_t *remaining_find(const struct admin_call *c)
     return mentions_find_with_referrers(c->host->services->store, &c->principal, arg(c, "old"));
 }
 
-static bool member_count(void *arg, const struct store_sharing *s)
+static bool member_count(void *arg, const struct store_sharing *)
 {
-    (void)s;
     ++*(unsigned *)arg;
     return true;
 }

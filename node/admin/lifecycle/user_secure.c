@@ -65,10 +65,9 @@ struct share_search {
     bool found;
 };
 
-static bool share_see(void *arg, struct slice address, const struct store_sharing *s)
+static bool share_see(void *arg, struct slice, const struct store_sharing *s)
 {
     struct share_search *search = arg;
-    (void)address;
     search->found = s->account == search->owner || (s->member_id == search->owner && !s->refused);
     return !search->found;
 }

@@ -127,10 +127,9 @@ static bool reason_is_selected(struct deleted *d, const struct store_kept *k)
 
 static json_t *field_text(struct slice summary, enum mime_field field)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     bool there = mime_summary_check(summary) == 0 && mime_summary_field(summary, field, &b);
     json_t *value = there ? admin_text(buf_slice(&b)) : NULL;
-    buf_close(&b);
     return value ? value : json_string("");
 }
 

@@ -109,7 +109,7 @@ static bool change_check(struct admin_call *c, const struct admin_scope *scope, 
 static void change(struct admin_call *c)
 {
     struct admin_scope scope;
-    struct buf name = {0}, value = {0};
+    AUTO_BUF name = {}, value = {};
     const json_t *days = json_object_get(c->request.args, "days");
     if (!admin_scope_find(c, "scope", SCOPE_ANY, &scope))
         return;
@@ -121,8 +121,6 @@ static void change(struct admin_call *c)
         admin_fail(c, ERR_INVALID, "see: mailctl expire set --help", "expected %s", expected);
     else if (change_check(c, &scope, buf_slice(&name), buf_slice(&value)))
         admin_attribute_set(c, scope.owner, buf_slice(&name), buf_slice(&value), "scope");
-    buf_close(&name);
-    buf_close(&value);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

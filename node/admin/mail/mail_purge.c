@@ -526,11 +526,10 @@ static void purge_free(struct purge *p)
 static void purge_end(struct purge *p)
 {
     if (p->status == 0 && p->full.count) {
-        struct buf users = {0};
+        AUTO_BUF users = {};
         group_write(&p->full, &users);
         p->status = err_set(&p->error, ERR_QUOTA, "over quota, or the mailbox is full (see mailctl user quota): %.*s",
                             (int)buf_len(&users), (const char *)buf_slice(&users).p);
-        buf_close(&users);
     }
     json_t *id = id_json(p);
     if (p->changed)

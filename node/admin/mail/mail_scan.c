@@ -341,9 +341,8 @@ static uint64_t account_next(const struct walk *w)
     return low < s->account_n ? s->accounts[low] : 0;
 }
 
-static bool account_collect(void *ids, struct attribute_owner owner, struct slice name)
+static bool account_collect(void *ids, struct attribute_owner owner, struct slice)
 {
-    (void)name;
     if (owner.kind == OWNER_ACCOUNT)
         buf_append(ids, &owner.account, sizeof owner.account);
     return true;

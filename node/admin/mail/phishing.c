@@ -44,13 +44,11 @@ static json_t *reports_read(const struct admin_call *c, struct slice stored)
 
 static void field_add(struct report *r, const char *key, enum mime_field field)
 {
-    struct buf text = {0}, line = {0};
+    AUTO_BUF text = {}, line = {};
     if (mime_summary_check(r->hit.summary) == 0)
         mime_summary_field(r->hit.summary, field, &text);
     mime_line_write(buf_slice(&text), TEXT_MAX, &line);
     json_object_set_new(r->entry, key, admin_text(buf_slice(&line)));
-    buf_close(&text);
-    buf_close(&line);
 }
 
 /* Only what the user may read, also in a shared mailbox. False: the call has failed. */
@@ -268,9 +266,8 @@ static bool domain_list(void *arg, const struct store_domain *d)
     const char *only = admin_arg_string(&c->request, "domain");
     if ((!only || slice_eq(store_domain_primary(c->view, admin_lower(only, name)), d->name)) &&
         store_attribute_get(c->view, owner_domain(d->name), REPORTS, &stored) == 0) {
-        json_t *all = reports_read(c, stored);
+        json_auto_t *all = reports_read(c, stored);
         json_array_extend(rows, all);
-        json_decref(all);
     }
     if (json_array_size(rows) >= ROWS_MAX)
         admin_note(admin_result(c), json_string("Further domains may have reports. Name one with --domain."));

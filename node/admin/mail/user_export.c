@@ -300,7 +300,7 @@ static int dav_read(struct export_step *x, struct store_view *v)
 static bool held_add(void *arg, const struct store_kept *k)
 {
     struct export_step *x = arg;
-    struct buf file = {};
+    AUTO_BUF file = {};
     char day[UTC_TEXT_SIZE];
     const struct stream_message m = {
         .uid = k->uid, .internal_ms = k->internal_ms, .size = k->size, .hash = mail_retained_hash(x->view, k)};
@@ -312,7 +312,6 @@ static bool held_add(void *arg, const struct store_kept *k)
     const json_t *rows = json_object_get(x->data, "messages");
     json_object_update_new(json_array_get(rows, json_array_size(rows) - 1),
                            json_pack("{s:I, s:o}", "id", (json_int_t)k->modseq, "file", admin_text(buf_slice(&file))));
-    buf_close(&file);
     return true;
 }
 

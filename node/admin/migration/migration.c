@@ -336,10 +336,9 @@ ADMIN_COROUTINE(report)
 
 /* ---- finish and cancel ---- */
 
-static bool attribute_remove(void *arg, struct slice name, struct slice value)
+static bool attribute_remove(void *arg, struct slice name, struct slice)
 {
     struct batch *b = arg;
-    (void)value;
     attributes_command_add(&b->arena, b->command.attributes_set, owner_domain(migration_domain(b->call)), name,
                            SLICE_LITERAL(""));
     return ++b->removed < BATCH_USERS;

@@ -65,17 +65,12 @@ static json_t *groupware_choose(const struct admin_request *r)
 /* IMAP does not tell file names, so the UID alone must tell the messages apart. */
 static bool is_uidl_format(const char *format)
 {
-    struct buf one = {0}, other_file = {0}, other_uid = {0};
-    bool is_valid = strlen(format) <= UIDL_FORMAT_MAX && !strpbrk(format, " \t\r\n") &&
-                    uidl_expand(slice_str(format), 1, 1, SLICE_LITERAL("a"), &one) &&
-                    uidl_expand(slice_str(format), 1, 1, SLICE_LITERAL("b"), &other_file) &&
-                    uidl_expand(slice_str(format), 2, 1, SLICE_LITERAL("a"), &other_uid) &&
-                    slice_eq(buf_slice(&one), buf_slice(&other_file)) &&
-                    !slice_eq(buf_slice(&one), buf_slice(&other_uid));
-    buf_close(&one);
-    buf_close(&other_file);
-    buf_close(&other_uid);
-    return is_valid;
+    AUTO_BUF one = {}, other_file = {}, other_uid = {};
+    return strlen(format) <= UIDL_FORMAT_MAX && !strpbrk(format, " \t\r\n") &&
+           uidl_expand(slice_str(format), 1, 1, SLICE_LITERAL("a"), &one) &&
+           uidl_expand(slice_str(format), 1, 1, SLICE_LITERAL("b"), &other_file) &&
+           uidl_expand(slice_str(format), 2, 1, SLICE_LITERAL("a"), &other_uid) &&
+           slice_eq(buf_slice(&one), buf_slice(&other_file)) && !slice_eq(buf_slice(&one), buf_slice(&other_uid));
 }
 
 static int source_check(const struct admin_request *r, struct err_detail *e)

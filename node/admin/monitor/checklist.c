@@ -46,11 +46,10 @@ static json_t *problem_row(const json_t *status, enum condition_topic topic, con
     return NULL;
 }
 
-static json_t *nodes_check(struct admin_call *c, struct store_view *v, const json_t *status)
+static json_t *nodes_check(struct admin_call *c, struct store_view *, const json_t *status)
 {
     const json_t *members = json_object_get(status, "members"), *m, *other = NULL;
     unsigned up = 0;
-    (void)v;
     for (size_t i = 0; (m = json_array_get(members, i)); i++) {
         if (json_member_is(m, "role", "voter") && !json_member_is(m, "state", "ok"))
             return TODO("mailctl status", "%s is not ready: %s", json_get_text(m, "name"), json_get_text(m, "state"));
@@ -171,14 +170,13 @@ static json_t *domain_row(struct admin_call *c, const char *name)
     return json_get_int(check, "unknown") ? UNKNOWN(next, "some records of %s could not be checked", name) : NULL;
 }
 
-static json_t *dns_check(struct admin_call *c, struct store_view *v, const json_t *status)
+static json_t *dns_check(struct admin_call *c, struct store_view *v, const json_t *)
 {
     const json_t *given = json_object_get(c->request.args, "domains");
     struct domain_names names = {admin_own(c, json_array()),
                                  given ? (size_t)json_integer_value(given) : DOMAINS_DEFAULT};
     const int64_t until_ms = clock_steady_ms() + DNS_MS;
     size_t passed = 0;
-    (void)status;
     store_domain_each(v, SLICE_LITERAL(""), domain_collect, &names);
     const size_t n = json_array_size(names.list);
     if (n == 0)
@@ -200,10 +198,9 @@ static json_t *dns_check(struct admin_call *c, struct store_view *v, const json_
 
 /* ---- filter, alerts and backup ---- */
 
-static json_t *filter_check(struct admin_call *c, struct store_view *v, const json_t *status)
+static json_t *filter_check(struct admin_call *, struct store_view *v, const json_t *status)
 {
     const json_t *one;
-    (void)c;
     if (setting_equals(v, SETTING_FILTER_EXPECTED, "no"))
         return SKIPPED("filter.expected is no");
     for (size_t i = 0; (one = json_array_get(json_object_get(status, "notices"), i)); i++)

@@ -44,13 +44,12 @@ static bool events_find(void *has_events, const struct dav_collection *c)
     return true;
 }
 
-static void rename_visit(struct preview *p, const struct store_account *a, const void *arg)
+static void rename_visit(struct preview *p, const struct store_account *a, const void *)
 {
     static const struct effect detached = {
         "meetings-detached", "Existing meetings keep the old address, so invited users may have to be invited again",
         USERS};
     bool has_events = false;
-    (void)arg;
     store_dav_collection_each(p->view, a->id, events_find, &has_events);
     if (has_events)
         preview_add(p, &detached, a->address, 0, 0);

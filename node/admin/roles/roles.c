@@ -37,10 +37,9 @@ struct sweep {
 };
 
 /* Counts the grants, and removes those of users that no longer exist. */
-static bool grant_sweep(void *arg, struct slice key, struct slice stored)
+static bool grant_sweep(void *arg, struct slice key, struct slice)
 {
     struct sweep *s = arg;
-    (void)stored;
     if (!role_is_stale(s->v, key))
         s->live++;
     else if (s->set->n_changes < STALE_REMOVALS_MAX)

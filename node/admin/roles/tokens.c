@@ -55,11 +55,10 @@ struct census {
     char taken[TOKEN_NAME_MAX + 1]; /* the name of a token that has the wanted key, or "" */
 };
 
-static bool token_count(void *arg, struct slice key, struct slice stored)
+static bool token_count(void *arg, struct slice key, struct slice)
 {
     struct census *s = arg;
     struct slice name = slice_from(key, strlen(TOKEN_PREFIX));
-    (void)stored;
     s->n++;
     buf_clear(&s->folded);
     text_fold(key, &s->folded);

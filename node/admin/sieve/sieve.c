@@ -344,9 +344,8 @@ static void activate(struct admin_call *c)
     admin_propose(c, &command, "owner", LIST_HINT);
 }
 
-static void global_deletion_report(struct admin_call *c, json_t *data)
+static void global_deletion_report(struct admin_call *, json_t *data)
 {
-    (void)c;
     admin_note(data,
                json_string("A script that includes it without :optional now fails, and later scripts do not run."));
 }

@@ -78,17 +78,15 @@ static void connection_write(struct admin_connection *c, struct buf *line)
         write_done(&r->uv, 0);
 }
 
-static void connection_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *out)
+static void connection_alloc(uv_handle_t *h, size_t, uv_buf_t *out)
 {
     struct admin_connection *c = h->data;
-    (void)suggested;
     *out = uv_buf_init(c->chunk, sizeof c->chunk);
 }
 
-static void connection_read(uv_stream_t *s, ssize_t n, const uv_buf_t *in)
+static void connection_read(uv_stream_t *s, ssize_t n, const uv_buf_t *)
 {
     struct admin_connection *c = s->data;
-    (void)in;
     if (n < 0) {
         connection_close(c);
         return;

@@ -30,7 +30,7 @@ void flow_begin_at_source(struct admin_call *c, flow_work *work)
 static json_t *sources_scan(const struct admin_call *c)
 {
     json_t *rows = json_array();
-    json_t *directories = backup_record_get(c->host->services, BACKUP_DIRECTORIES);
+    json_auto_t *directories = backup_record_get(c->host->services, BACKUP_DIRECTORIES);
     if (flow_has_bucket(c->host->services))
         json_array_append_new(rows, json_pack("{s:s, s:n, s:b}", "source", SOURCE_BUCKET, "node", "readable", true));
     JSON_EACH(record, directories) {
@@ -38,7 +38,6 @@ static json_t *sources_scan(const struct admin_call *c)
         const bool readable = slice_eq(slice_str(node), slice_str(c->host->config->name)) && access(folder, R_OK) == 0;
         json_array_append_new(rows, json_pack("{s:s, s:s, s:b}", "source", folder, "node", node, "readable", readable));
     }
-    json_decref(directories);
     return json_pack("{s:o}", "sources", rows);
 }
 

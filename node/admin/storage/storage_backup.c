@@ -154,12 +154,11 @@ static int status_work(struct storage_command *c, struct err_detail *e)
         if (buf_len(&st.bucket) == 0)
             storage_command_note(c, "No backup bucket is configured. See: mailctl backup set --help");
         admin_backup_bucket_explain(c->services, &st, c->answer);
-        json_t *damage = backup_damage_get(c->services, BACKUP_BUCKET_DAMAGE);
+        json_auto_t *damage = backup_damage_get(c->services, BACKUP_BUCKET_DAMAGE);
         if (damage)
             storage_command_note(c,
                                  "WARNING: a backup found that %s. A successful mailctl backup drill ends this report.",
                                  json_get_string(damage, "text"));
-        json_decref(damage);
     }
     storage_config_close(&config);
     bucket_state_close(&st);

@@ -14,11 +14,10 @@ void upgrade_affected_scanners(struct preview *p)
     const struct upgrade_nodes *nodes = p->arg;
     for (unsigned i = 0; i < nodes->n; i++) {
         for (struct slice rest = slice_str(nodes->list[i].milters), word; (word = slice_word(&rest)).n > 0;) {
-            struct buf name = {};
+            AUTO_BUF name = {};
             buf_printf(&name, "%.*s on %s", (int)word.n, (const char *)word.p, nodes->list[i].name);
             if (!checks_is_spam_milter(p->view, word))
                 preview_add(p, &scanners, buf_slice(&name), 0, 0);
-            buf_close(&name);
         }
     }
 }

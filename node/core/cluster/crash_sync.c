@@ -51,9 +51,8 @@ static void asked(void *arg, struct asked *a)
 
 /* ---- while another thread of this process waits in the signal handler ---- */
 
-static void farewell_answered(struct task *t)
+static void farewell_answered(struct task *)
 {
-    (void)t;
     crash_farewell_end();
 }
 
@@ -119,15 +118,13 @@ static double records_count(bool only_blocking)
     return n;
 }
 
-static double records_read(void *unused)
+static double records_read(void *)
 {
-    (void)unused;
     return records_count(false);
 }
 
-static double blocks_read(void *unused)
+static double blocks_read(void *)
 {
-    (void)unused;
     return records_count(true);
 }
 

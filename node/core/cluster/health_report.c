@@ -72,17 +72,15 @@ json_t *health_report_problems(const struct replication_status *s)
         bool is_first;
         if (!problem_is_shown(c))
             continue;
-        json_t *nodes = problem_subjects(s->conditions, c, condition_kinds[c->code].is_public, &is_first);
+        json_auto_t *nodes = problem_subjects(s->conditions, c, condition_kinds[c->code].is_public, &is_first);
         struct condition one = *c;
         const bool is_shared = is_every_node(s, nodes);
         one.subject = is_shared ? "Every node" : c->subject;
-        json_t *shown = problem_json(&one, s->leader != 0);
+        json_auto_t *shown = problem_json(&one, s->leader != 0);
         if (!is_shared && json_array_clear(nodes) == 0)
             json_array_append(nodes, json_object_get(shown, "subject"));
         if (!is_shared || is_first)
             json_array_append_new(problems, problem_row(c, shown, nodes, probe_passes));
-        json_decref(shown);
-        json_decref(nodes);
     }
     return problems;
 }

@@ -170,10 +170,9 @@ json_t *notices_json(const struct conditions *all)
         bool is_first;
         if (condition_kinds[c->code].severity != SEVERITY_NOTICE)
             continue;
-        json_t *subjects = problem_subjects(all, c, true, &is_first);
+        json_auto_t *subjects = problem_subjects(all, c, true, &is_first);
         if (is_first)
             json_array_append_new(notices, notice_json(c, subjects));
-        json_decref(subjects);
     }
     return notices;
 }

@@ -150,7 +150,7 @@ bool problems_compare_limit(const char *key)
 
 static void limit_judge(const struct replication_status *s, const struct limit *l, struct conditions *out)
 {
-    struct buf values = {}; /* "n1 50, n2 50, n3 10" */
+    AUTO_BUF values = {}; /* "n1 50, n2 50, n3 10" */
     const uint64_t *first = NULL;
     bool differ = false;
     for (const struct member_status *m = s->members; m < s->members + s->n; m++) {
@@ -168,7 +168,6 @@ static void limit_judge(const struct replication_status *s, const struct limit *
     if (differ)
         condition_add_for(out, CONDITION_LIMITS_DIFFER, "cluster", "the limit %s differs between nodes (%.*s)", l->key,
                           (int)buf_len(&values), (const char *)buf_slice(&values).p);
-    buf_close(&values);
 }
 
 void problems_judge(const struct replication_status *s, struct conditions *out)

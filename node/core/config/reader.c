@@ -157,12 +157,11 @@ static int lines_read(struct ini_reader *r, struct slice text)
             config_report(r->config, CONFIG_ERROR, r->line, "unexpected NUL byte: the file must be plain text");
             return ERR_INVALID;
         }
-        struct buf normal = {0};
+        AUTO_BUF normal = {};
         spaces_normalize(raw, &normal);
         struct slice whole = buf_slice(&normal), line = whole.p ? comment_cut(whole) : (struct slice){0};
         if (line.n)
             statement_read(r, line, whole.p[0] == ' ', raw);
-        buf_close(&normal);
     }
     section_end(r);
     return 0;

@@ -215,9 +215,8 @@ static void farewell_run(void)
 
 /* ---- the handler ---- */
 
-static void crashed(int number, siginfo_t *info, void *unused)
+static void crashed(int number, siginfo_t *info, void *)
 {
-    (void)unused;
     size_t i = 0;
     while (i + 1 < SIGNALS && signals[i].number != number)
         i++;

@@ -78,13 +78,12 @@ bool crash_set_merge(json_t *set, json_t *other)
 {
     json_auto_t *before = json_deep_copy(set);
     for (void *it = json_object_iter(other); it; it = json_object_iter_next(other, it)) {
-        json_t *record = json_deep_copy(json_object_iter_value(it));
+        json_auto_t *record = json_deep_copy(json_object_iter_value(it));
         const char *id = json_get_text(record, "id");
         if (json_object_get(set, id))
             json_object_update_missing(json_object_get(set, id), record);
         else if (id[0])
             json_object_set(set, id, record);
-        json_decref(record);
     }
     trim(set);
     return !json_equal(before, set);

@@ -26,9 +26,8 @@ static void written(struct attribute_update *u, int status)
         finish(u, ATTRIBUTE_UPDATE_CONTENDED, ERR_BUSY);
 }
 
-static void proposed(struct proposal *p, int status, const Merlion__Result *result)
+static void proposed(struct proposal *p, int status, const Merlion__Result *)
 {
-    (void)result;
     written(container_of(p, struct attribute_update, proposal), status);
 }
 

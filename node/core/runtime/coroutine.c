@@ -62,10 +62,8 @@ static void switch_to(struct side *here, struct side *there)
     arrive(here, there);
 }
 #else
-static void arrive(struct side *here, struct side *from)
+static void arrive(struct side *, struct side *)
 {
-    (void)here;
-    (void)from;
 }
 
 static void switch_to(struct side *here, struct side *there)

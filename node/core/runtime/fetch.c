@@ -158,11 +158,10 @@ struct slice fetch_header(const struct fetch_response *r, const char *name)
 
 /* ---- libcurl's callbacks ---- */
 
-static curl_socket_t socket_open(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
+static curl_socket_t socket_open(void *arg, curlsocktype, struct curl_sockaddr *to)
 {
     struct fetch_transfer *t = arg;
     char address[DNS_ADDRESS_TEXT_MAX];
-    (void)purpose;
     if (t->request->public_only &&
         (uv_ip_name(&to->addr, address, sizeof address) || inside_private(address) || inside_machine(address))) {
         t->address_refused = true;
@@ -176,18 +175,14 @@ static curl_socket_t socket_open(void *arg, curlsocktype purpose, struct curl_so
     return fd;
 }
 
-static int resolver_refuse(void *resolver, void *reserved, void *arg)
+static int resolver_refuse(void *, void *, void *)
 {
-    (void)resolver;
-    (void)reserved;
-    (void)arg;
     return 1;
 }
 
 /* Shares the caller's parsed certificates. Given a file, libcurl would read and parse it on the loop. */
-static CURLcode trust_share(CURL *easy, void *ctx, void *trust)
+static CURLcode trust_share(CURL *, void *ctx, void *trust)
 {
-    (void)easy;
     return SSL_CTX_set1_verify_cert_store(ctx, SSL_CTX_get_cert_store(trust)) == 1 ? CURLE_OK : CURLE_OUT_OF_MEMORY;
 }
 
@@ -205,11 +200,10 @@ static size_t header_received(const char *line, size_t size, size_t n, void *arg
     return t->error ? 0 : n;
 }
 
-static size_t body_received(const char *data, size_t size, size_t n, void *arg)
+static size_t body_received(const char *data, size_t, size_t n, void *arg)
 {
     struct fetch_transfer *t = arg;
     struct fetch *f = t->request;
-    (void)size;
     if (n > f->body_max - t->body_n) {
         t->error = body_too_long(t);
         return 0;

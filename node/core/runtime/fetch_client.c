@@ -63,10 +63,9 @@ static struct watched_socket *socket_watch(struct fetch_client *c, int fd)
     return s;
 }
 
-static int socket_changed(CURL *easy, curl_socket_t fd, int what, void *client, void *watched)
+static int socket_changed(CURL *, curl_socket_t fd, int what, void *client, void *watched)
 {
     struct watched_socket *s = watched;
-    (void)easy;
     if (what == CURL_POLL_REMOVE) {
         if (s)
             socket_unwatch(s);
@@ -100,10 +99,9 @@ static void timer_expired(uv_timer_t *timer)
     drive(timer->data, CURL_SOCKET_TIMEOUT, 0);
 }
 
-static int timer_changed(CURLM *multi, long ms, void *client)
+static int timer_changed(CURLM *, long ms, void *client)
 {
     struct fetch_client *c = client;
-    (void)multi;
     if (ms < 0)
         uv_timer_stop(&c->timer);
     else

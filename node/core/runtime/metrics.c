@@ -212,14 +212,13 @@ static void histogram_write(struct buf *out, const struct family *f, const struc
     const struct histogram *h = s->histogram;
     uint64_t total = 0;
     for (unsigned i = 0; i <= h->bound_n; i++) {
-        struct buf bound = {0};
+        AUTO_BUF bound = {};
         buf_append_str(&bound, "le=\"");
         number(&bound, i < h->bound_n ? h->bounds[i] : INFINITY);
         buf_append(&bound, "\"", 2);
         total += atomic_load_explicit(&h->counts[i], memory_order_relaxed);
         sample(out, f, "_bucket", s->labels, (const char *)buf_slice(&bound).p);
         buf_printf(out, "%llu\n", (unsigned long long)total);
-        buf_close(&bound);
     }
     sample(out, f, "_sum", s->labels, "");
     number(out, h->sum);

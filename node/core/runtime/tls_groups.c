@@ -27,9 +27,8 @@ static bool offers_x25519(SSL *ssl)
 
 /* Before 3.5, OpenSSL takes any TLS 1.3 key share that it supports, whatever the server prefers. Without the slow groups it sends a
  * HelloRetryRequest for X25519 instead. A P-256 share is still taken, as it costs less than the round trip. */
-static int hello_received(SSL *ssl, int *alert_r, void *arg)
+static int hello_received(SSL *ssl, int *alert_r, void *)
 {
-    (void)arg;
     if (offers_x25519(ssl) && SSL_set1_groups_list(ssl, FAST) != 1) {
         *alert_r = SSL_AD_INTERNAL_ERROR;
         return SSL_CLIENT_HELLO_ERROR;

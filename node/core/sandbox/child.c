@@ -96,10 +96,9 @@ static bool job_run(struct child *c, struct slice frame)
 
 /* ---- start-up ---- */
 
-static int module_pattern_find(struct dl_phdr_info *library, size_t size, void *pattern)
+static int module_pattern_find(struct dl_phdr_info *library, size_t, void *pattern)
 {
     const char *name = strstr(library->dlpi_name, "/CP1252.so");
-    (void)size;
     if (name)
         snprintf(pattern, PATH_MAX, "%.*s/*.so", (int)(name - library->dlpi_name), library->dlpi_name);
     return name != NULL;

@@ -30,10 +30,9 @@ static void index_run(struct parser_input *in, struct buf *result)
     (void)fts_document_of_message(in->size, in->arguments, input_read, in, result);
 }
 
-static bool document_is_valid(const struct parser_job *job, struct slice result)
+static bool document_is_valid(const struct parser_job *, struct slice result)
 {
     struct fts_document document;
-    (void)job;
     return fts_document_read(result, &document);
 }
 
@@ -50,9 +49,8 @@ static void preview_run(struct parser_input *in, struct buf *result)
     preview_free(&p);
 }
 
-static bool preview_is_valid(const struct parser_job *job, struct slice result)
+static bool preview_is_valid(const struct parser_job *, struct slice result)
 {
-    (void)job;
     for (size_t i = 0; i < result.n; i++)
         if (result.p[i] < ' ')
             return false;
@@ -82,9 +80,8 @@ static void subject_run(struct parser_input *in, struct buf *result)
     buf_put_u8(result, report_is_announced(in->arguments));
 }
 
-static bool subject_is_valid(const struct parser_job *job, struct slice result)
+static bool subject_is_valid(const struct parser_job *, struct slice result)
 {
-    (void)job;
     return result.n == 1;
 }
 
@@ -100,9 +97,8 @@ static void notify_run(struct parser_input *in, struct buf *result)
     imap_parse_job(in->arguments, in->size, input_read, in, result);
 }
 
-static bool sieve_is_valid(const struct parser_job *job, struct slice result)
+static bool sieve_is_valid(const struct parser_job *, struct slice result)
 {
-    (void)job;
     return sieve_helper_reply_is_valid(result);
 }
 

@@ -46,12 +46,10 @@ static int data_get(const struct dav_get *g)
 
 static int length_get(const struct dav_get *g)
 {
-    struct buf data = {0};
+    AUTO_BUF data = {};
     if (dav_item_is_whole(g->request, g->resource))
         return number_put(g, g->resource->item.size);
-    int status = dav_item_read(g->request, g->resource, &data) == 0 ? number_put(g, buf_len(&data)) : 500;
-    buf_close(&data);
-    return status;
+    return dav_item_read(g->request, g->resource, &data) == 0 ? number_put(g, buf_len(&data)) : 500;
 }
 
 static int modified_get(const struct dav_get *g)
@@ -103,9 +101,8 @@ static int components_get(const struct dav_get *g)
     return 200;
 }
 
-static int zone_set(struct dav_request *r, const struct xml_node *value, Merlion__DavWrite *write)
+static int zone_set(struct dav_request *, const struct xml_node *value, Merlion__DavWrite *)
 {
-    (void)r, (void)write;
     return !value || dav_zone_is_valid(xml_value(value)) ? 200 : 403;
 }
 

@@ -53,7 +53,7 @@ static void response_put(struct expansion *e, const struct dav_resource *resourc
                          struct buf *out)
 {
     char name[XML_NAME_SIZE];
-    struct buf found = {0}, missing = {0}, value = {0};
+    AUTO_BUF found = {}, missing = {}, value = {};
     const struct xml_node asked = {.name = name};
     XML_EACH(property, query, NULL) {
         if (!may_continue(e) || !name_read(e->request, property, name))
@@ -75,9 +75,6 @@ static void response_put(struct expansion *e, const struct dav_resource *resourc
     if (buf_len(&missing) && !e->request->is_minimal)
         dav_propstat_put(out, buf_slice(&missing), 404, NULL);
     buf_append_str(out, "</D:response>");
-    buf_close(&found);
-    buf_close(&missing);
-    buf_close(&value);
 }
 
 void dav_expand_property(struct dav_request *r)

@@ -78,8 +78,8 @@ void dav_item_record(struct dav_request *r, const struct dav_resource *item)
 
 int dav_item_read(struct dav_request *r, const struct dav_resource *item, struct buf *out)
 {
-    struct buf whole = {0};
-    struct arena arena = {0};
+    AUTO_BUF whole = {};
+    AUTO_ARENA arena = {};
     if (dav_is_directory(item))
         return dav_directory_read(r, &item->item, out);
     bool is_whole = dav_item_is_whole(r, item);
@@ -92,8 +92,6 @@ int dav_item_read(struct dav_request *r, const struct dav_resource *item, struct
         ical_redact_people(calendar, out);
     else if (rc == 0)
         ical_redact(calendar, out);
-    arena_close(&arena);
-    buf_close(&whole);
     return rc;
 }
 

@@ -124,10 +124,9 @@ static void on_drained(void *arg)
 }
 
 /* 502 leaves it open whether the request was carried out. */
-static void on_ended(void *arg, enum tunnel_end why)
+static void on_ended(void *arg, enum tunnel_end)
 {
     struct proxy *p = arg;
-    (void)why;
     if (p->response)
         fail(p, tunnel_is_connected(p->tunnel) ? 502 : 503);
     else

@@ -144,10 +144,9 @@ static void on_body(struct http_handler *h, struct slice data)
         piece_pass(m);
 }
 
-static void on_end(struct http_handler *h, const struct http_request *r)
+static void on_end(struct http_handler *h, const struct http_request *)
 {
     struct mounts_handler *m = mounts_of(h);
-    (void)r;
     m->transfer.has_whole_body = true;
     if (m->transfer.read_bytes || !m->exchange->is_dispatched)
         piece_pass(m);

@@ -22,7 +22,7 @@ void jmap_email_record(struct jmap_call *c, const struct store_email *e, enum ac
 bool jmap_blob_find(struct jmap_call *c, uint64_t account, struct slice id, struct jmap_blob *blob_r)
 {
     const struct jmap_blob_layer *first = &blob_r->id.layers[0];
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     struct store_email e;
     if (!jmap_blob_id_parse(id, &blob_r->id) ||
         store_blob_find(jmap_view(c), account, &blob_r->id.hash, &blob_r->body) ||
@@ -30,7 +30,6 @@ bool jmap_blob_find(struct jmap_call *c, uint64_t account, struct slice id, stru
         return false;
     if (blob_r->body.handle && store_email_get(jmap_view(c), &scratch, account, blob_r->body.handle, &e) == 0)
         jmap_email_record(c, &e, ACT_CONTENT);
-    arena_close(&scratch);
     return true;
 }
 
@@ -54,8 +53,8 @@ bool jmap_blob_size(const struct jmap_blob *blob, uint64_t *size_r)
 static size_t reads_upcoming(void *arg, struct body_hash next_r[READ_HINT_MAX])
 {
     const struct jmap_reads *r = arg;
-    struct store_view *v;
-    struct arena scratch = {0};
+    AUTO_VIEW v = nullptr;
+    AUTO_ARENA scratch = {};
     struct store_email e;
     bool is_later = false;
     size_t n = 0;
@@ -69,8 +68,6 @@ static size_t reads_upcoming(void *arg, struct body_hash next_r[READ_HINT_MAX])
             next_r[n++] = e.hash;
         is_later = is_later || slice_eq(id, slice_str(r->email->id));
     }
-    store_view_close(&v);
-    arena_close(&scratch);
     return n;
 }
 
@@ -147,7 +144,7 @@ static int pieces_read(struct jmap_call *c, const struct jmap_blob *blob, uint64
     if (jmap_blob_id_wrapper_depth(&blob->id) > 0)
         return jmap_unwrapped_read(c, blob, take, arg);
     struct jmap_blob_decoder decoder;
-    struct buf decoded = {0};
+    AUTO_BUF decoded = {};
     uint64_t at = blob->id.layer_n ? blob->id.layers[0].at : 0, left = 0;
     bool is_plain = jmap_blob_size(blob, &left), wants_more = true;
     int rc = 0;
@@ -168,7 +165,6 @@ static int pieces_read(struct jmap_call *c, const struct jmap_blob *blob, uint64
         bytes_unref(&get.body);
     }
     jmap_blob_decoder_close(&decoder);
-    buf_close(&decoded);
     return rc;
 }
 

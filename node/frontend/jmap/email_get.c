@@ -99,7 +99,7 @@ static void missing_add(struct jmap_call *c, struct getting *g)
 /* A call that fetches body values reads the bodies anyway. Storing its previews, a write on every node, would cost more than it saves. */
 static void previews_compute(struct jmap_call *c, struct getting *g)
 {
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     struct mailstore_previews p = {.viewer = jmap_user(c),
                                    .account = jmap_account(c),
                                    .handles = g->handles,
@@ -114,7 +114,6 @@ static void previews_compute(struct jmap_call *c, struct getting *g)
         jmap_fail(c, "serverUnavailable", "previews cannot be computed now: %s", err_text(rc));
     for (size_t i = 0; i < g->n; i++)
         g->previews[i] = rc == 0 ? arena_copy(&c->arena, g->previews[i]) : slice_make(NULL, 0);
-    arena_close(&scratch);
 }
 
 static json_t *preview_json(struct jmap_call *c, struct getting *g, uint64_t handle)

@@ -122,13 +122,12 @@ static void blobs_parse(const struct parsing *p, const json_t *ids)
         if (json_object_get(seen, json_string_value(id)))
             continue;
         json_object_set_new(seen, json_string_value(id), json_true());
-        json_t *email = json_object();
+        json_auto_t *email = json_object();
         int rc = blob_parse(p, json_slice(id), email);
         if (rc == 0 && jmap_result_count(c, email))
             json_object_set(parsed, json_string_value(id), email);
         else
             json_array_append(rc == ERR_INVALID ? not_parsable : not_found, id);
-        json_decref(email);
     }
     json_decref(seen);
     jmap_respond(c, json_pack("{s:o, s:o, s:o}", "parsed", jmap_null_if_empty(parsed), "notParsable",

@@ -269,7 +269,7 @@ static void cache_name(const struct query *q, struct buf *name)
 static struct bytes *results_get(struct query *q, const struct email_state *state)
 {
     struct backend *b = jmap_backend(q->call);
-    struct buf name = {0}, made = {0};
+    AUTO_BUF name = {}, made = {};
     cache_name(q, &name);
     buf_append(&made, state->text, sizeof state->text);
     struct bytes *results = b->mailbox->order_recall(b, buf_slice(&name));
@@ -280,8 +280,6 @@ static struct bytes *results_get(struct query *q, const struct email_state *stat
         if (results && !q->filter.reads_bodies)
             b->mailbox->order_remember(b, buf_slice(&name), results);
     }
-    buf_close(&name);
-    buf_close(&made);
     return results;
 }
 

@@ -144,15 +144,13 @@ static bool hold_take(struct reading *r, bool is_interval, struct slice value)
 /* JMAP has the plain form of what SMTP has as xtext. */
 static bool plain_take(struct reading *r, bool is_orcpt, struct slice value, struct slice *plain_r)
 {
-    struct buf encoded = {0}, plain = {0};
+    AUTO_BUF encoded = {}, plain = {};
     if (!is_orcpt)
         smtp_xtext_write(value, &encoded);
     bool is_valid = is_orcpt
                         ? smtp_orcpt_write(value, true, &encoded) && smtp_orcpt_parse(buf_slice(&encoded), &plain) == 0
                         : smtp_envid_parse(buf_slice(&encoded), &plain) == 0;
     *plain_r = arena_copy(&r->call->arena, buf_slice(&plain));
-    buf_close(&encoded);
-    buf_close(&plain);
     return is_valid;
 }
 

@@ -299,14 +299,12 @@ static bool edit_run(struct edit *e, bool (*plan)(struct edit *e))
 /* Tells the client what it cannot know: the server's properties of a new mailbox, and a name that was normalized. */
 static void result_fill(struct jmap_call *c, struct jmap_change *change, const char *id)
 {
-    json_t *wanted = json_pack("{s:b}", "myRights", true), *record = c->type->get(c, id, wanted);
+    json_auto_t *wanted = json_pack("{s:b}", "myRights", true), *record = c->type->get(c, id, wanted);
     for (void *at = json_object_iter(record); at; at = json_object_iter_next(record, at)) {
         const json_t *given = json_object_get(change->values, json_object_iter_key(at));
         if (given ? !json_equal(given, json_object_iter_value(at)) : change->kind == JMAP_CREATED)
             json_object_set(change->result, json_object_iter_key(at), json_object_iter_value(at));
     }
-    json_decref(record);
-    json_decref(wanted);
 }
 
 void jmap_mailbox_create(struct jmap_call *c, struct jmap_change *change)

@@ -34,10 +34,9 @@ struct usage {
     size_t count, bytes;
 };
 
-static bool usage_add(void *arg, struct slice name, struct slice value)
+static bool usage_add(void *arg, struct slice, struct slice value)
 {
     struct usage *u = arg;
-    (void)name;
     u->count++;
     u->bytes += value.n;
     return true;

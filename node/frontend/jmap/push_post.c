@@ -76,7 +76,7 @@ struct push_post *push_post_begin(struct push_poster *p, uint64_t account, const
                                   const json_t *message, const char *authorization, push_post_done *done, void *arg)
 {
     const json_t *keys = json_object_get(subscription, "keys");
-    struct buf body = {0}, fields = {0};
+    AUTO_BUF body = {}, fields = {};
     struct push_post *post = NULL;
     buf_printf(&fields, "TTL: 86400\r\n%s", json_is_object(keys) ? "Content-Encoding: aes128gcm\r\n" : "");
     if (authorization)
@@ -98,8 +98,6 @@ struct push_post *push_post_begin(struct push_poster *p, uint64_t account, const
         p->posting++;
         fetch_begin(&post->fetch, p->client);
     }
-    buf_close(&body);
-    buf_close(&fields);
     return post;
 }
 

@@ -123,11 +123,9 @@ struct destruction {
 };
 
 /* After a failure, the next change or sweep finds the subscription again. */
-static void destroyed(struct proposal *p, int status, const Merlion__Result *result)
+static void destroyed(struct proposal *p, int, const Merlion__Result *)
 {
     struct destruction *d = container_of(p, struct destruction, proposal);
-    (void)status;
-    (void)result;
     d->sender->proposals--;
     mem_free(d);
 }
@@ -180,10 +178,9 @@ static void user_note(struct finding *f, uint64_t user)
             target_make_due(t);
 }
 
-static bool member_note(void *arg, struct slice address, const struct store_sharing *share)
+static bool member_note(void *arg, struct slice, const struct store_sharing *share)
 {
     struct finding *f = arg;
-    (void)address;
     if (share->account == f->account)
         user_note(f, share->member_id);
     return true;
@@ -240,14 +237,14 @@ static unsigned types_of(const json_t *subscription)
 /* The states that the device lacks, as far as they fit into one message. */
 static json_t *changes_find(const struct target *t, struct store_view *v, unsigned types)
 {
-    struct buf accounts = {0}, text = {0};
+    AUTO_BUF accounts = {}, text = {};
     char id[JMAP_ID_SIZE], state[JMAP_STATE_SIZE];
     json_t *changed = json_object();
     jmap_accounts_list(v, t->account, &accounts);
     for (struct reader r = {.in = buf_slice(&accounts)}; r.in.n > 0 && buf_len(&text) < STATES_BYTES_MAX;) {
         uint64_t account = read_u64(&r);
         const json_t *sent = json_object_get(t->sent, jmap_account_id(v, account, id));
-        json_t *states = json_object();
+        json_auto_t *states = json_object();
         bool is_ready = store_email_ready(v, account) == 0;
         for (unsigned i = 0; is_ready && i < JMAP_PUSHED_TYPES; i++)
             if (types >> i & 1 && jmap_pushed_state(v, t->account, account, i, state) &&
@@ -259,10 +256,7 @@ static json_t *changes_find(const struct target *t, struct store_view *v, unsign
         }
         if (json_object_size(states) && buf_len(&text) < STATES_BYTES_MAX)
             json_object_set(changed, id, states);
-        json_decref(states);
     }
-    buf_close(&accounts);
-    buf_close(&text);
     return changed;
 }
 

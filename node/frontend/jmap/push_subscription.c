@@ -94,11 +94,10 @@ static json_t *subscription_find(struct jmap_call *c, const char *id, uint64_t *
     return NULL;
 }
 
-static json_t *subscription_get(struct jmap_call *c, const char *id, const json_t *wanted)
+static json_t *subscription_get(struct jmap_call *c, const char *id, const json_t *)
 {
     json_t *record = subscription_find(c, id, NULL);
     bool is_verified = json_get_bool(record, "isVerified");
-    (void)wanted;
     if (record)
         json_object_set(record, "verificationCode", is_verified ? json_object_get(record, "code") : json_null());
     return record;
@@ -121,9 +120,8 @@ static void subscription_all(struct jmap_call *c, json_t *ids)
     store_object_each(jmap_view(c), jmap_user(c), EMAIL_TYPE_PUSH, 0, id_append, ids);
 }
 
-static const char *no_state(struct jmap_call *c)
+static const char *no_state(struct jmap_call *)
 {
-    (void)c;
     return "";
 }
 

@@ -119,10 +119,9 @@ static json_int_t number_of(uint64_t n)
     return (json_int_t)(n < max ? n : max);
 }
 
-static json_t *quota_get(struct jmap_call *c, const char *id, const json_t *wanted)
+static json_t *quota_get(struct jmap_call *c, const char *id, const json_t *)
 {
     struct usage u = usage_shown(c);
-    (void)wanted;
     for (unsigned i = 0; i < QUOTAS; i++)
         if (u.limit[i] && strcmp(id, kinds[i].id) == 0)
             return json_pack("{s:s, s:I, s:I, s:s, s:s, s:[s], s:n, s:n, s:n}", "resourceType", kinds[i].resource,
@@ -175,10 +174,9 @@ static void quota_query(struct jmap_call *c, struct jmap_query *query)
     bool wants_more = true;
     for (unsigned i = 0; i < QUOTAS && wants_more; i++) {
         const char *id = kinds[is_reversed(query, &u) ? QUOTAS - 1 - i : i].id;
-        json_t *record = quota_get(c, id, NULL);
+        json_auto_t *record = quota_get(c, id, NULL);
         if (record && jmap_filter_matches(query->filter, condition_holds, record))
             wants_more = jmap_query_add(query, id);
-        json_decref(record);
     }
 }
 

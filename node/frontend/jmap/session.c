@@ -29,10 +29,9 @@ static json_t *email_sorts(void)
     return names;
 }
 
-static bool rights_take(void *arg, struct slice address, const struct store_sharing *s)
+static bool rights_take(void *arg, struct slice, const struct store_sharing *s)
 {
     struct store_sharing *wanted = arg;
-    (void)address;
     if (s->account == wanted->account && s->member_id == wanted->member_id)
         wanted->rights = s->rights;
     return false;
@@ -58,9 +57,8 @@ static json_t *mail_describe(struct jmap_context *x, uint64_t account)
                      email_sorts(), "mayCreateTopLevelMailbox", may_create_top_level(x, account));
 }
 
-static json_t *submission_describe(struct jmap_context *x, uint64_t account)
+static json_t *submission_describe(struct jmap_context *x, uint64_t)
 {
-    (void)account;
     return jmap_submission_describe(x->server->frontend.limits,
                                     replication_trusted_ms(x->request.worker->services->replication));
 }

@@ -40,13 +40,10 @@ static void terms_collect(const json_t *filter, bool is_negated, struct terms *t
 
 static json_t *subject_json(struct slice terms, struct slice summary)
 {
-    struct buf text = {0}, html = {0};
+    AUTO_BUF text = {}, html = {};
     bool has_match = terms.n > 0 && mime_summary_field(summary, MIME_SUBJECT, &text) &&
                      jmap_snippet_subject(terms, slice_first(buf_slice(&text), SUBJECT_BYTES_MAX), &html);
-    json_t *subject = has_match ? jmap_text(buf_slice(&html)) : json_null();
-    buf_close(&text);
-    buf_close(&html);
-    return subject;
+    return has_match ? jmap_text(buf_slice(&html)) : json_null();
 }
 
 /* ---- the preview ---- */
@@ -119,7 +116,7 @@ static json_t *preview_json(struct jmap_call *c, struct slice terms, const struc
 /* NULL: there is no such Email. */
 static json_t *snippet_json(struct jmap_call *c, const struct terms *t, const char *id)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct store_email e;
     struct slice summary;
     json_t *snippet = NULL;
@@ -133,7 +130,6 @@ static json_t *snippet_json(struct jmap_call *c, const struct terms *t, const ch
                           : json_is_string(json_object_get(snippet, "subject")) ? ACT_HEADERS
                                                                                 : ACT_NONE);
     }
-    arena_close(&a);
     return snippet;
 }
 

@@ -115,9 +115,8 @@ static json_t *record_find(struct jmap_call *c, uint64_t id)
     return record;
 }
 
-static json_t *submission_get(struct jmap_call *c, const char *id, const json_t *wanted)
+static json_t *submission_get(struct jmap_call *c, const char *id, const json_t *)
 {
-    (void)wanted;
     return record_find(c, jmap_id_parse(JMAP_ID_SUBMISSION, id));
 }
 
@@ -281,7 +280,7 @@ static const char *email_of_success(const struct jmap_call *c, const char *refer
 static void emails_change(struct jmap_call *c)
 {
     json_t *patches = jmap_arg(c, "onSuccessUpdateEmail"), *doomed = jmap_arg(c, "onSuccessDestroyEmail");
-    json_t *update = json_object(), *destroy = json_array();
+    json_auto_t *update = json_object(), *destroy = json_array();
     for (void *at = json_object_iter(patches); at; at = json_object_iter_next(patches, at)) {
         const char *email = email_of_success(c, json_object_iter_key(at));
         if (email && !json_object_get(update, email))
@@ -298,8 +297,6 @@ static void emails_change(struct jmap_call *c)
         jmap_call_implicit(
             c, "Email/set",
             json_pack("{s:O, s:O, s:O}", "accountId", jmap_arg(c, "accountId"), "update", update, "destroy", destroy));
-    json_decref(update);
-    json_decref(destroy);
 }
 
 void jmap_submission_set(struct jmap_call *c)

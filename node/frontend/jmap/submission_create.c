@@ -38,7 +38,7 @@ static bool size_refuse(const struct creation *k)
 static void recipients_refuse(const struct creation *k)
 {
     const struct smtp_client_mail *mail = &k->envelope.mail;
-    json_t *invalid = json_array();
+    json_auto_t *invalid = json_array();
     const struct smtp_outcome *first = NULL, *temporary = NULL;
     for (const struct smtp_client_recipient *r = mail->recipients; r < mail->recipients + mail->n; r++) {
         if (r->outcome.kind == SMTP_FAILED || strncmp(r->outcome.enhanced, "4.2.", 4) == 0) {
@@ -57,7 +57,6 @@ static void recipients_refuse(const struct creation *k)
     } else {
         jmap_refuse(k->change, "rateLimit", temporary ? temporary->text : "the message cannot be sent now");
     }
-    json_decref(invalid);
 }
 
 static void sending_refuse(const struct creation *k, const struct jmap_sending *s)

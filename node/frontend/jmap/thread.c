@@ -92,7 +92,7 @@ static size_t entries_narrow(struct jmap_call *c, struct email_entry *entries, s
     const json_t *only = jmap_arg(c, "inMailbox"), *others = jmap_arg(c, "inMailboxOtherThan");
     size_t newest = (size_t)jmap_arg_int(c, "sample", (int64_t)n), first = n;
     struct number_map mailboxes = {0}, kinds = {0};
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct store_email e;
     if (!only && !others && n <= newest)
         return 0;
@@ -103,7 +103,6 @@ static size_t entries_narrow(struct jmap_call *c, struct email_entry *entries, s
         if (store_email_get(jmap_view(c), &a, jmap_account(c), entries[i].handle, &e) == 0 &&
             has_copy(&e, &mailboxes, only != NULL) && (kinds_add(&kinds, &e) || n - i <= newest))
             entries[--first] = entries[i];
-    arena_close(&a);
     number_map_close(&mailboxes);
     number_map_close(&kinds);
     return first;
@@ -111,7 +110,7 @@ static size_t entries_narrow(struct jmap_call *c, struct email_entry *entries, s
 
 static json_t *thread_get(struct jmap_call *c, const char *id, const json_t *wanted)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct email_entry *entries = NULL;
     char email_id[EMAIL_ID_SIZE];
     uint64_t thread = jmap_id_parse(JMAP_ID_THREAD, id);
@@ -122,7 +121,6 @@ static json_t *thread_get(struct jmap_call *c, const char *id, const json_t *wan
         store_email_id(jmap_view(c), jmap_account(c), entries[i].handle, email_id);
         json_array_append_new(ids, json_string(email_id));
     }
-    arena_close(&a);
     return ids ? json_pack("{s:o, s:I}", "emailIds", ids, "totalEmails", (json_int_t)n) : NULL;
 }
 

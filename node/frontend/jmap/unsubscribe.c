@@ -22,7 +22,7 @@ struct posting {
 static const char *url_find(struct jmap_call *c)
 {
     struct store_email e;
-    struct buf header = {0}, url = {0};
+    AUTO_BUF header = {}, url = {};
     const char *found = NULL;
     struct sender_verdict verdict = {0};
     int rc = ERR_NOTFOUND;
@@ -40,8 +40,6 @@ static const char *url_find(struct jmap_call *c)
         jmap_fail(c, "notOneClick", "%s", why);
     else
         found = arena_str(&c->arena, buf_slice(&url));
-    buf_close(&header);
-    buf_close(&url);
     return found;
 }
 

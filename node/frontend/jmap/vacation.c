@@ -107,16 +107,14 @@ static json_t *record_of(struct jmap_call *c, const struct stored *s)
     return record;
 }
 
-static json_t *vacation_get(struct jmap_call *c, const char *id, const json_t *wanted)
+static json_t *vacation_get(struct jmap_call *c, const char *id, const json_t *)
 {
     struct stored s = stored_get(jmap_view(c), jmap_user(c));
-    (void)wanted;
     return strcmp(id, SINGLETON) == 0 ? record_of(c, &s) : NULL;
 }
 
-static void vacation_all(struct jmap_call *c, json_t *ids)
+static void vacation_all(struct jmap_call *, json_t *ids)
 {
-    (void)c;
     json_array_append_new(ids, json_string(SINGLETON));
 }
 
@@ -196,9 +194,8 @@ static void vacation_update(struct jmap_call *c, struct jmap_change *change)
     }
 }
 
-static void singleton_refuse(struct jmap_call *c, struct jmap_change *change)
+static void singleton_refuse(struct jmap_call *, struct jmap_change *change)
 {
-    (void)c;
     jmap_refuse(change, "singleton", "an account has exactly one VacationResponse");
 }
 

@@ -82,10 +82,9 @@ struct listing {
     struct buf *out;
 };
 
-static bool share_list(void *arg, struct slice address, const struct store_sharing *s)
+static bool share_list(void *arg, struct slice, const struct store_sharing *s)
 {
     struct listing *l = arg;
-    (void)address;
     if (s->member_id == l->user && store_email_ready(l->view, s->account) != ERR_NOTFOUND)
         buf_append(l->out, &s->account, sizeof s->account);
     return true;

@@ -118,9 +118,8 @@ static void on_ended(void *arg, enum tunnel_end why)
 }
 
 /* The owner refuses the connection itself, as at one of its limits. */
-static void on_data(void *arg, struct slice data)
+static void on_data(void *arg, struct slice)
 {
-    (void)data;
     on_ended(arg, TUNNEL_LOST);
 }
 

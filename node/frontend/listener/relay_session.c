@@ -15,20 +15,17 @@ static void on_shutdown(struct session *s)
         tunnel_signal(c->tunnel, TUNNEL_DRAIN, c->quiet_ms);
 }
 
-static void do_nothing(struct session *s)
+static void do_nothing(struct session *)
 {
-    (void)s;
 }
 
-static int64_t no_timeout(struct session *s)
+static int64_t no_timeout(struct session *)
 {
-    (void)s;
     return -1;
 }
 
-static bool never(struct session *s)
+static bool never(struct session *)
 {
-    (void)s;
     return false;
 }
 
@@ -55,10 +52,9 @@ static void on_drained(void *arg)
     s->host->wake(s->host);
 }
 
-static void on_ended(void *arg, enum tunnel_end why)
+static void on_ended(void *arg, enum tunnel_end)
 {
     struct session *s = arg;
-    (void)why;
     tunnel_close(&conn_of(s)->tunnel);
     s->closing = true;
     if (session_op_end(s))

@@ -132,10 +132,9 @@ void guest_accept(struct worker *w, struct listener *l, struct stream *stream)
     stream_resume(stream);
 }
 
-static void accepted(void *arg, unsigned worker, uint64_t cluster, struct stream *stream)
+static void accepted(void *arg, unsigned worker, uint64_t, struct stream *stream)
 {
     struct listener *l = atomic_load((_Atomic(struct listener *) *)arg);
-    (void)cluster;
     if (l)
         guest_accept(workers_get(l->all->workers, worker), l, stream);
     else

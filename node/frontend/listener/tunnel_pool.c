@@ -23,11 +23,9 @@ static void spare_free(struct spare *s)
     uv_close((uv_handle_t *)&s->timer, loop_free_data);
 }
 
-static void on_closed(void *arg, int status, const char *why)
+static void on_closed(void *arg, int, const char *)
 {
     struct spare *s = arg;
-    (void)status;
-    (void)why;
     stream_close(s->link.stream, 0);
     spare_free(s);
 }

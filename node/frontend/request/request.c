@@ -33,18 +33,16 @@ bool request_is_abandoned(const struct user_request *q)
     return q->client.gone || q->session->closed;
 }
 
-static void request_run(struct frame *f, void *arg)
+static void request_run(struct frame *, void *arg)
 {
     struct user_request *q = arg;
-    (void)f;
     q->serve(q);
     request_view_close(q);
 }
 
-static void request_end(struct frame *f, void *arg)
+static void request_end(struct frame *, void *arg)
 {
     struct user_request *q = arg;
-    (void)f;
     ENSURE(!q->http && !q->view);
     backend_memory_end(&q->memory);
     session_release(q);

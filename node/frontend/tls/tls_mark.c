@@ -9,9 +9,8 @@ enum { EXTENSION_TYPE = 0xff6d, MARK_MAX = 64 };
 
 static int mark_slot;
 
-static void mark_free(void *ssl, void *mark, CRYPTO_EX_DATA *data, int slot, long number, void *arg)
+static void mark_free(void *, void *mark, CRYPTO_EX_DATA *, int, long, void *)
 {
-    (void)ssl, (void)data, (void)slot, (void)number, (void)arg;
     mem_free(mark);
 }
 
@@ -22,19 +21,16 @@ static void slot_allocate(void)
 }
 
 // NOLINTBEGIN(readability-non-const-parameter): OpenSSL's signatures
-static int mark_write(SSL *ssl, unsigned type, unsigned context, const unsigned char **out_r, size_t *n_r, X509 *x,
-                      size_t depth, int *alert, void *text)
+static int mark_write(SSL *, unsigned, unsigned, const unsigned char **out_r, size_t *n_r, X509 *, size_t, int *,
+                      void *text)
 {
-    (void)ssl, (void)type, (void)context, (void)x, (void)depth, (void)alert;
     *out_r = text;
     *n_r = strlen(text);
     return 1;
 }
 
-static int mark_read(SSL *ssl, unsigned type, unsigned context, const unsigned char *in, size_t n, X509 *x,
-                     size_t depth, int *alert, void *arg)
+static int mark_read(SSL *ssl, unsigned, unsigned, const unsigned char *in, size_t n, X509 *, size_t, int *, void *)
 {
-    (void)type, (void)context, (void)x, (void)depth, (void)alert, (void)arg;
     if (n == 0 || n > MARK_MAX || SSL_get_ex_data(ssl, mark_slot))
         return 1;
     char *mark = mem_strndup(slice_make(in, n));

@@ -44,10 +44,8 @@ static int64_t until_of(const struct walk *w, const struct ical_rule *rule)
     return calendar_zone_to_utc(start->zone, rule->until.s + (rule->until.form == ICAL_FORM_DATE ? ICAL_DAY_S - 1 : 0));
 }
 
-static bool time_found(void *arg, int64_t local)
+static bool time_found(void *, int64_t)
 {
-    (void)arg;
-    (void)local;
     return false;
 }
 

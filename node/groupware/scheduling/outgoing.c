@@ -175,9 +175,8 @@ static int64_t host_now_ms(struct session_host *h)
     return replication_clock_ms(container_of(h, struct sending, smtp.host)->scheduler->worker->services->replication);
 }
 
-static bool host_turn_over(struct session_host *h)
+static bool host_turn_over(struct session_host *)
 {
-    (void)h;
     return false;
 }
 
@@ -304,9 +303,8 @@ static int submit_within_rate(struct sending *g)
     return rc;
 }
 
-static void feed_resumed(void *arg)
+static void feed_resumed(void *)
 {
-    (void)arg;
 }
 
 /* Without a submission: for the server's own notices, and for the answer of a room, which cannot log in. */

@@ -21,7 +21,7 @@ static struct slice address_follow(struct scheduler *s, const struct copy *c, co
     struct holding holding = {.organizer_id = c->organizer_id};
     struct slice domain = domain_part(address);
     struct store_account found;
-    struct buf moved = {0};
+    AUTO_BUF moved = {};
     if (slice_ieq(address, c->former_address))
         return organizer->address;
     if (!slice_ieq(domain, domain_part(c->former_address)) || colleague_find(s->view, organizer->id, address, &found))
@@ -30,7 +30,6 @@ static struct slice address_follow(struct scheduler *s, const struct copy *c, co
     buf_append_slice(&moved, domain_part(organizer->address));
     if (colleague_find(s->view, organizer->id, buf_slice(&moved), &found))
         store_dav_uid_each(s->view, found.id, c->item.uid, item_consider, &holding);
-    buf_close(&moved);
     return holding.is_found ? found.address : (struct slice){0};
 }
 

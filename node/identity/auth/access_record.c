@@ -72,7 +72,7 @@ void access_record(const struct services *s, const struct access_event *e)
 
 void access_record_command(const struct services *s, struct access_event *e, struct note *audit)
 {
-    struct arena arena = {};
+    AUTO_ARENA arena = {};
     struct audit_record record;
     struct note_view view;
     struct slice whole = note_end(audit, 0);
@@ -81,7 +81,6 @@ void access_record_command(const struct services *s, struct access_event *e, str
     e->act = ACT_CHANGE;
     e->text = record.command;
     access_record(s, e);
-    arena_close(&arena);
 }
 
 bool access_event_by_session(struct access_event *e, const struct session *session)

@@ -162,11 +162,9 @@ static bool password_was_judged(const struct credential_check *check)
 }
 
 /* If the result cannot be recorded, a reservation stays and counts as a failure. */
-static void result_recorded(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
+static void result_recorded(struct attribute_update *u, enum attribute_update_outcome, int)
 {
     struct bind *b = container_of(u, struct bind, update);
-    (void)outcome;
-    (void)status;
     if (password_was_judged(&b->check))
         password_history_write_start(b->services, &b->history);
     else
@@ -288,10 +286,9 @@ static void decision_follow(struct bind *b)
     }
 }
 
-static void attempt_reserved(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
+static void attempt_reserved(struct attribute_update *u, enum attribute_update_outcome outcome, int)
 {
     struct bind *b = container_of(u, struct bind, update);
-    (void)status;
     if (outcome == ATTRIBUTE_UPDATE_DECIDED) {
         decision_follow(b);
         return;

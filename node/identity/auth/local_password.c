@@ -30,10 +30,8 @@ static void rehash_end(struct rehash *h)
     mem_free(h);
 }
 
-static void rehash_proposed(struct proposal *p, int status, const Merlion__Result *result)
+static void rehash_proposed(struct proposal *p, int, const Merlion__Result *)
 {
-    (void)status;
-    (void)result;
     rehash_end(container_of(p, struct rehash, proposal));
 }
 

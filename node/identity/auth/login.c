@@ -78,7 +78,7 @@ static void attempt_record(const struct login *l)
 static void refusal_record(const struct services *s, const char *address, const char *client, enum login_refusal why,
                            enum login_outcome outcome)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account a;
     struct access_event e = {.act = ACT_FAILED_LOGIN, .text = slice_str(login_outcome_name(outcome))};
     if (store_view_open(s->store, &v))
@@ -89,7 +89,6 @@ static void refusal_record(const struct services *s, const char *address, const 
         access_event_by(&e, &c, LOGIN_WEB_SESSION, client);
         access_record(s, &e);
     }
-    store_view_close(&v);
 }
 
 void login_refusal_report(const struct services *s, const char *account, const char *client, enum login_refusal why,

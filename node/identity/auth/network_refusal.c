@@ -40,13 +40,12 @@ bool password_refusal_get(struct store_view *v, uint64_t account, struct network
     return refusal_parse(attribute_value(v, owner_account(account), PASSWORD_REFUSAL_ATTRIBUTE), r_r);
 }
 
-static int record_decide(struct attribute_update *u, struct store_view *v, struct slice before)
+static int record_decide(struct attribute_update *u, struct store_view *, struct slice before)
 {
     const struct recording *recording = container_of(u, struct recording, update);
     const struct network_refusal *r = &recording->refusal;
     struct network_refusal last;
     char text[160];
-    (void)v;
     if (refusal_parse(before, &last) && r->time_ms - last.time_ms < recording->interval_ms)
         return 0;
     (void)snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %s %s", r->time_ms, r->app_password,
@@ -55,10 +54,8 @@ static int record_decide(struct attribute_update *u, struct store_view *v, struc
     return 0;
 }
 
-static void record_done(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
+static void record_done(struct attribute_update *u, enum attribute_update_outcome, int)
 {
-    (void)outcome;
-    (void)status;
     mem_free(container_of(u, struct recording, update));
 }
 

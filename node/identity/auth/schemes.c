@@ -130,9 +130,8 @@ static int crypt_check(const struct scheme_hash *h, struct err_detail *e)
     return crypt_digest_check("DES-CRYPT", rest, 13, e);
 }
 
-static bool crypt_verify(const struct scheme_hash *h, struct slice password, struct slice user)
+static bool crypt_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    (void)user;
     struct crypt_data *data = mem_zalloc(sizeof *data);
     char *text = mem_strndup(password), *setting = mem_strndup(h->value);
     const char *made = crypt_r(text, setting, data);
@@ -160,9 +159,8 @@ static bool digest_matches(const struct scheme_hash *h, const struct slice *part
     return ok;
 }
 
-static bool digest_verify(const struct scheme_hash *h, struct slice password, struct slice user)
+static bool digest_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    (void)user;
     const struct slice parts[] = {password, slice_from(h->value, h->scheme->size)};
     return digest_matches(h, parts, 2);
 }
@@ -175,9 +173,8 @@ static bool digest_md5_verify(const struct scheme_hash *h, struct slice password
     return digest_matches(h, with_realm, 5) || digest_matches(h, bare, 4);
 }
 
-static bool md4_verify(const struct scheme_hash *h, struct slice password, struct slice user)
+static bool md4_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    (void)user;
     uint8_t made[MD4_DIGEST_LENGTH];
     return MD4(password.p, password.n, made) && CRYPTO_memcmp(made, h->value.p, sizeof made) == 0;
 }
@@ -199,9 +196,8 @@ static bool ntlm_matches(const struct scheme_hash *h, struct slice password, boo
 }
 
 /* MD4 of the password in UTF-16LE. Windows and Samba convert characters; some programs widen each byte. */
-static bool ntlm_verify(const struct scheme_hash *h, struct slice password, struct slice user)
+static bool ntlm_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    (void)user;
     return ntlm_matches(h, password, false) || (utf8_valid(password) && ntlm_matches(h, password, true));
 }
 
@@ -221,9 +217,8 @@ static void hmac_md5_state(const uint8_t key[MD5_CBLOCK], uint8_t pad, uint8_t o
 }
 
 /* The states of the outer and the inner MD5 after the key block (RFC 2104 4). */
-static bool cram_md5_verify(const struct scheme_hash *h, struct slice password, struct slice user)
+static bool cram_md5_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    (void)user;
     uint8_t key[MD5_CBLOCK] = {0}, made[2 * MD5_DIGEST_LENGTH];
     if (password.n > sizeof key)
         MD5(password.p, password.n, key);
@@ -275,9 +270,8 @@ static int pbkdf2_check(const struct scheme_hash *h, struct err_detail *e)
     return pbkdf2_parse(h->value, &(struct derived){0}, e);
 }
 
-static bool pbkdf2_verify(const struct scheme_hash *h, struct slice password, struct slice user)
+static bool pbkdf2_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    (void)user;
     struct derived d = {0};
     uint8_t made[EVP_MAX_MD_SIZE];
     return pbkdf2_parse(h->value, &d, NULL) == 0 && pbkdf2(h, &d, password, made) &&
@@ -305,9 +299,8 @@ static int scram_check(const struct scheme_hash *h, struct err_detail *e)
 }
 
 /* StoredKey = H(HMAC(SaltedPassword, "Client Key")), RFC 5802 3. Dovecot does not apply SASLprep. */
-static bool scram_verify(const struct scheme_hash *h, struct slice password, struct slice user)
+static bool scram_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    (void)user;
     struct derived d = {0};
     const EVP_MD *digest = h->scheme->digest();
     const struct slice label = SLICE_LITERAL("Client Key");
@@ -344,9 +337,8 @@ static int scrypt_check(const struct scheme_hash *h, struct err_detail *e)
     return scrypt_parse(h->value, &(struct scrypt){0}, e);
 }
 
-static bool scrypt_verify(const struct scheme_hash *h, struct slice password, struct slice user)
+static bool scrypt_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    (void)user;
     struct scrypt s = {0};
     uint8_t made[sizeof s.key];
     return scrypt_parse(h->value, &s, NULL) == 0 &&

@@ -131,10 +131,9 @@ static int update_decide(struct attribute_update *u, struct store_view *v, struc
     return rc;
 }
 
-static void update_done(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
+static void update_done(struct attribute_update *u, enum attribute_update_outcome, int status)
 {
     struct operation *op = container_of(u, struct operation, update);
-    (void)outcome;
     op->write->status = status;
     task_post(op->write->home, &op->write->task);
     mem_free(op);

@@ -60,14 +60,13 @@ static bool sieve_read(void *arg, const struct store_sieve *sieve)
     return true;
 }
 
-static bool sieve_owner_read(void *arg, struct attribute_owner owner, struct slice name)
+static bool sieve_owner_read(void *arg, struct attribute_owner owner, struct slice)
 {
     struct walk *w = arg;
     struct store_sieve sieve;
     struct script_owner of = {.kind = owner.account ? SCRIPT_OWNER_ACCOUNT : SCRIPT_OWNER_DOMAIN,
                               .account = owner.account,
                               .domain = owner.name};
-    (void)name;
     return store_sieve_get(w->v, &of, &sieve) != 0 || sieve_read(w, &sieve);
 }
 

@@ -101,11 +101,10 @@ bool colleague_is_listed(struct store_view *v, uint64_t user, const struct store
     return colleague_is(v, user, other->id) && listing_has(&l, other);
 }
 
-static bool listing_add(void *arg, struct slice address, uint64_t account)
+static bool listing_add(void *arg, struct slice, uint64_t account)
 {
     struct listing *l = arg;
     struct store_account a;
-    (void)address;
     l->has_stopped = store_account_get(l->view, account, &a) == 0 && listing_has(l, &a) && !l->each(l->arg, &a);
     return !l->has_stopped;
 }

@@ -30,10 +30,9 @@ struct job {
     size_t computed_n;
 };
 
-static void stored(struct proposal *p, int status, const Merlion__Result *result)
+static void stored(struct proposal *p, int status, const Merlion__Result *)
 {
     (void)status; /* the next client that asks tries again */
-    (void)result;
     mem_free(p);
 }
 

@@ -113,12 +113,11 @@ static int result_read(const struct propose *p, const Merlion__Result *result, s
     return result->status == ERR_STALE ? ERR_TIMEOUT : result->status;
 }
 
-static void proposed(struct proposal *proposal, int status, const Merlion__Result *result)
+static void proposed(struct proposal *proposal, int, const Merlion__Result *result)
 {
     struct script_proposal *p = container_of(proposal, struct script_proposal, proposal);
     struct script_write *w = p->write;
 
-    (void)status;
     pace_step_end(&p->pace);
     pace_close(&p->pace);
     w->op.status = result_read(&proposal->propose, result, w);
@@ -135,7 +134,7 @@ static void command_prepare(struct script_proposal *p, struct worker_backend *wo
     Merlion__ScriptActivate activate = MERLION__SCRIPT_ACTIVATE__INIT;
     Merlion__ScriptDelete deletion = MERLION__SCRIPT_DELETE__INIT;
     Merlion__ScriptRename renaming = MERLION__SCRIPT_RENAME__INIT;
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     char *name = arena_str(&a, w->name);
     char *new_name = arena_str(&a, w->new_name);
 
@@ -171,7 +170,6 @@ static void command_prepare(struct script_proposal *p, struct worker_backend *wo
     }
     user_audit_attach(worker->services, w->op.client, &a, &c);
     proposal_prepare(&p->proposal, home_of(worker), &c, backend_deadline(worker), proposed);
-    arena_close(&a);
 }
 
 void backend_script_write(struct backend *b, struct script_write *op)

@@ -92,11 +92,10 @@ static void targets_note(struct note *n, const char *option, const json_t *targe
 /* A subscription's URL is a secret. */
 static void object_note(struct note *n, const Merlion__ObjectSet *o)
 {
-    json_t *value = json_loadb((const char *)o->value.data, o->value.len, JSON_ALLOW_NUL, NULL);
+    json_auto_t *value = json_loadb((const char *)o->value.data, o->value.len, JSON_ALLOW_NUL, NULL);
     note_text(n, NOTE_WORD, json_get_slice(value, o->type == EMAIL_TYPE_PUSH ? "deviceClientId" : "email"));
     targets_note(n, "--bcc", json_object_get(value, "bcc"));
     targets_note(n, "--reply-to", json_object_get(value, "replyTo"));
-    json_decref(value);
 }
 
 /* A user's command changes the grants of one collection. */
@@ -177,7 +176,7 @@ static void record_attach(const struct services *s, const struct backend_client 
 void user_audit_attach(const struct services *s, const struct backend_client *client, struct arena *a,
                        Merlion__Command *command)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account user;
     struct note n;
     const char *kind = act_of(command).command;
@@ -192,7 +191,6 @@ void user_audit_attach(const struct services *s, const struct backend_client *cl
         n.source = user.id + checksum64(slice_str(kind)); /* a flood of one kind hides no other */
         record_attach(s, client, &n, a, command);
     }
-    store_view_close(&v);
 }
 
 void user_audit_group_attach(const struct services *s, const struct backend_client *client, const struct group_edit *g,

@@ -77,10 +77,9 @@ static size_t header_received(const char *line, size_t size, size_t n, void *arg
     return !is_end || c->head_complete || head_check(c) ? n : 0;
 }
 
-static size_t body_received(const char *data, size_t size, size_t n, void *arg)
+static size_t body_received(const char *data, size_t, size_t n, void *arg)
 {
     struct s3_connection *c = arg;
-    (void)size;
     return c->head_complete && s3_response_body(&c->response, slice_make(data, n)) ? n : 0;
 }
 

@@ -63,12 +63,11 @@ static void refuse(struct document *d, const char *problem)
     XML_StopParser(d->parser, XML_FALSE);
 }
 
-static void element_started(void *arg, const XML_Char *name, const XML_Char **attributes)
+static void element_started(void *arg, const XML_Char *name, const XML_Char **)
 {
     struct document *d = arg;
     const char *colon = strrchr(name, ':');
     const struct slice local = slice_first(slice_str(colon ? colon + 1 : name), NAME_SIZE - 1);
-    (void)attributes;
     if (d->depth == DEPTH_MAX) {
         refuse(d, "it is nested too deeply");
         return;
@@ -78,10 +77,9 @@ static void element_started(void *arg, const XML_Char *name, const XML_Char **at
     buf_clear(&d->text);
 }
 
-static void element_ended(void *arg, const XML_Char *name)
+static void element_ended(void *arg, const XML_Char *)
 {
     struct document *d = arg;
-    (void)name;
     if (d->problem)
         return;
     const char *problem = d->element(d, d->path[d->depth - 1], buf_slice(&d->text));
@@ -101,13 +99,8 @@ static void text_found(void *arg, const XML_Char *text, int n)
 }
 
 /* Entities can only be declared there. */
-static void doctype_started(void *arg, const XML_Char *name, const XML_Char *system_id, const XML_Char *public_id,
-                            int has_subset)
+static void doctype_started(void *arg, const XML_Char *, const XML_Char *, const XML_Char *, int)
 {
-    (void)name;
-    (void)system_id;
-    (void)public_id;
-    (void)has_subset;
     refuse(arg, "it has a document type declaration");
 }
 

@@ -146,7 +146,7 @@ void storage_health(struct storage *st, struct s3_health *h_r)
 /* Under the lock. */
 static int keys_load(struct storage *st, struct err_detail *e)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t;
     struct slice hex;
     uint8_t id[sizeof st->saved];
@@ -161,7 +161,6 @@ static int keys_load(struct storage *st, struct err_detail *e)
     const bool is_saved = store_setting_get(v, SLICE_LITERAL(BACKUP_KEY_EXPORTED), &hex) == 0 &&
                           hex_decode(hex, id, sizeof id) == 0 && storage_keys_have(&st->keys, get_be32(id));
     st->saved = is_saved ? get_be32(id) : 0;
-    store_view_close(&v);
     return rc;
 }
 

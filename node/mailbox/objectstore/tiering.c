@@ -79,9 +79,8 @@ static int64_t host_time(void *arg)
     return replication_time_ms(((struct engine_host *)arg)->services->replication);
 }
 
-static void host_random(void *arg, void *out, size_t n)
+static void host_random(void *, void *out, size_t n)
 {
-    (void)arg;
     random_bytes(out, n);
 }
 

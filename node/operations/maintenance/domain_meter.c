@@ -56,12 +56,11 @@ static int domain_next(struct domain_meter *m, struct reading *r)
 static int usage_read(struct domain_meter *m, const char *domain, struct store_domain_usage *u)
 {
     for (bool more = true; more;) {
-        struct store_view *v;
+        AUTO_VIEW v = nullptr;
         int rc = background_is_stopping(m->job) ? ERR_CANCELED : store_view_open(m->job->services->store, &v);
         if (rc)
             return rc;
         more = store_domain_usage_step(v, slice_str(domain), u, STEP_ADDRESSES);
-        store_view_close(&v);
     }
     return 0;
 }

@@ -40,9 +40,8 @@ static bool crash_count(void)
     return counted && fsync(directory) == 0;
 }
 
-static int lmdb_locate(struct dl_phdr_info *object, size_t size, void *arg)
+static int lmdb_locate(struct dl_phdr_info *object, size_t, void *)
 {
-    (void)size, (void)arg;
     if (!strstr(object->dlpi_name, "/liblmdb."))
         return 0;
     for (unsigned i = 0; i < object->dlpi_phnum; i++) {

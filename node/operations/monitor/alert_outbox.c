@@ -220,7 +220,7 @@ static const char *local_send(struct attempt *s, struct store_view *v)
     struct letter *l = mem_zalloc(sizeof *l);
     bool found = letter_to(l, v, slice_str(s->destination)) && l->account_n > 0;
     if (found) {
-        struct arena arena = {0};
+        AUTO_ARENA arena = {};
         Merlion__Command command = MERLION__COMMAND__INIT;
         l->foreign.count = 0; /* they are channels of their own */
         l->now_ms = s->clock_ms;
@@ -232,7 +232,6 @@ static const char *local_send(struct attempt *s, struct store_view *v)
         proposal_prepare(&s->proposal, &s->outbox->loop->queue, &command, 0, local_answered);
         s->proposal.propose.one_zone = true; /* the alert may be about the second zone */
         replication_propose(s->outbox->services->replication, &s->proposal.propose);
-        arena_close(&arena);
     }
     letter_close(l);
     mem_free(l);

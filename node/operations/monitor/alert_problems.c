@@ -33,18 +33,15 @@ json_t *alert_line(const char *text)
 static json_t *problem_new(const struct condition *c, bool quorum)
 {
     const struct condition_kind *kind = &condition_kinds[c->code];
-    json_t *shown = problem_json(c, quorum);
+    json_auto_t *shown = problem_json(c, quorum);
     const char *code = json_get_text(shown, "code");
     const char *title = kind->severity == SEVERITY_STATE || c->code == CONDITION_SENDER_STOPPED
                             ? c->detail
                             : json_get_text(shown, "title");
-    json_t *problem =
-        json_pack("{s:s, s:s, s:[o], s:o, s:s, s:s, s:s, s:s, s:b}", "group", kind->group ? kind->group : code, "code",
-                  code, "nodes", alert_line(c->subject), "title", alert_line(title), "advice",
-                  json_get_text(shown, "advice"), "command", json_get_text(shown, "command"), "fix",
-                  json_get_text(shown, "fix"), "runbook", json_get_text(shown, "runbook"), "grave", false);
-    json_decref(shown);
-    return problem;
+    return json_pack("{s:s, s:s, s:[o], s:o, s:s, s:s, s:s, s:s, s:b}", "group", kind->group ? kind->group : code,
+                     "code", code, "nodes", alert_line(c->subject), "title", alert_line(title), "advice",
+                     json_get_text(shown, "advice"), "command", json_get_text(shown, "command"), "fix",
+                     json_get_text(shown, "fix"), "runbook", json_get_text(shown, "runbook"), "grave", false);
 }
 
 /* The keys are in the ledger, so they never change. Of a further condition with the same key, only its node is added. */
@@ -93,12 +90,11 @@ static void probe_outage_add(struct alert_observation *o, struct condition c)
 {
     char key[TEXT_SIZE];
     const struct condition_kind *kind = &condition_kinds[c.code = CONDITION_PROBE_OUTAGE];
-    json_t *reported = alert_line(c.detail);
+    json_auto_t *reported = alert_line(c.detail);
     c.detail = kind->says;
     snprintf(key, sizeof key, "%s grave", c.code_text);
     json_object_set_new(problem_add(o, key, &c, true), "advice",
                         json_sprintf("%s Reported: %s", kind->advice, json_string_value(reported)));
-    json_decref(reported);
 }
 
 static void condition_alert(struct alert_observation *o, const struct alert_ledger *l, const struct condition *c)
@@ -241,7 +237,7 @@ static void cause_write(const json_t *answer, const json_t *crashes, struct buf 
 static json_t *problem_of(json_t *const *answers, unsigned n, const json_t *crashes, const struct period *p)
 {
     char from[UTC_TEXT_SIZE], to[UTC_TEXT_SIZE], title[200];
-    struct buf advice = {0};
+    AUTO_BUF advice = {};
     (void)snprintf(title, sizeof title, "%s: no mail service from %s to %s", outage->says,
                    utc_text(p->from_ms, UTC_RFC3339, from), utc_text(p->back_ms, UTC_RFC3339, to));
     buf_printf(&advice, "The outage is over. No alert could be sent until the first node started at %s. ",
@@ -252,7 +248,6 @@ static json_t *problem_of(json_t *const *answers, unsigned n, const json_t *cras
     json_t *problem =
         problem_new(&(struct condition){CONDITION_TOTAL_OUTAGE, outage->code, "cluster", .detail = title}, true);
     json_object_set_new(problem, "advice", alert_line((const char *)buf_slice(&advice).p));
-    buf_close(&advice);
     return problem;
 }
 

@@ -109,12 +109,11 @@ static void flush(struct alert_outbox *o)
 {
     struct alerts *a = container_of(o, struct alerts, outbox);
     if (a->ledger->unannounced) {
-        struct buf text = {0};
+        AUTO_BUF text = {};
         a->ledger->unannounced = false;
         alert_ledger_write(a->ledger, NULL, &text);
         if (buf_len(&text) <= QUESTION_ANSWER_MAX)
             questions_announce(a->questions, QUESTION_ALERTS, buf_slice(&text));
-        buf_close(&text);
     }
     const bool is_due = a->ledger->unsaved && clock_steady_ms() >= a->save.next_ms;
     if (a->save.is_running || (!is_due && a->save.alive.clock_ms == a->alive.clock_ms))

@@ -94,14 +94,13 @@ struct slice uptime_store_merge(struct store_view *v, struct slice series, struc
          bytes < COMMAND_BYTES && set->n_changes < CHANGES_MAX && uptime_series_next(&rest, &hour, &record);) {
         char name[NAME_SIZE];
         struct slice stored;
-        struct buf merged = {0};
+        AUTO_BUF merged = {};
         (void)store_attribute_get(v, owner_cluster(), name_of(hour, name), &stored);
         uptime_record_merge(stored, record, &merged);
         if (!slice_eq(stored, buf_slice(&merged)))
             attribute_change_expect(
                 a, attributes_command_add(a, set, owner_cluster(), slice_str(name), buf_slice(&merged)), stored);
         bytes += stored.n + buf_len(&merged);
-        buf_close(&merged);
     }
     return slice_first(series, series.n - rest.n);
 }

@@ -34,7 +34,7 @@ static json_t *changes_find(json_t *running, json_t *fresh)
 
 static void pending_describe(struct config_file *f, const struct config *fresh)
 {
-    json_t *values = config_describe(fresh), *changes = changes_find(f->running, values);
+    json_auto_t *values = config_describe(fresh), *changes = changes_find(f->running, values);
     AUTO_BUF keys = {};
     bool needs_restart = false;
     unsigned n = 0;
@@ -51,8 +51,6 @@ static void pending_describe(struct config_file *f, const struct config *fresh)
     if (n > 0)
         (void)snprintf(f->text, sizeof f->text, "changes in maild.conf are not in effect: %.*s. Run systemctl %s maild",
                        (int)buf_len(&keys), (const char *)buf_slice(&keys).p, needs_restart ? "restart" : "reload");
-    json_decref(changes);
-    json_decref(values);
 }
 
 /* The cause can name paths, so only the log has it. */
@@ -106,14 +104,12 @@ void config_file_reloaded(struct config_file *f, const struct config *fresh, boo
 {
     f->has_reload_failed = !has_tls;
     if (fresh) {
-        json_t *values = config_describe(fresh), *changes = changes_find(f->running, values);
+        json_auto_t *values = config_describe(fresh), *changes = changes_find(f->running, values);
         JSON_EACH_MEMBER(id, value, changes) {
             if (is_reloadable(id) && (has_tls || !is_tls_key(id)) &&
                 json_object_set(f->running, id, json_object_get(values, id)) != 0)
                 json_object_del(f->running, id);
         }
-        json_decref(changes);
-        json_decref(values);
     }
     notice_update(f, fresh);
     f->seen = (struct stat){0}; /* the next poll checks the sockets */

@@ -322,7 +322,7 @@ static bool is_common(const struct node_configs *all, unsigned node, const json_
 
 static bool is_served(struct tls *tls, const char *name, time_t now, bool may_be_missing)
 {
-    struct buf chain = {0};
+    AUTO_BUF chain = {};
     bool matches = tls_chain_write(tls, name, &chain);
     const unsigned char *der = buf_slice(&chain).p;
     X509 *own = matches ? d2i_X509(NULL, &der, (long)buf_len(&chain)) : NULL;
@@ -330,7 +330,6 @@ static bool is_served(struct tls *tls, const char *name, time_t now, bool may_be
         own && X509_cmp_time(X509_get0_notAfter(own), &now) > 0 && X509_cmp_time(X509_get0_notBefore(own), &now) < 0;
     X509_free(own);
     ERR_clear_error();
-    buf_close(&chain);
     return is_valid || (!matches && may_be_missing);
 }
 

@@ -116,10 +116,9 @@ static bool member_differs(void *arg, const struct store_member *m)
     return s->node.n > 0;
 }
 
-static bool orphan_find(void *arg, struct slice name, struct slice value)
+static bool orphan_find(void *arg, struct slice name, struct slice)
 {
     struct search *s = arg;
-    (void)value;
     s->node = slice_from(name, strlen(PREFIX));
     store_member_each(s->view, member_differs, s);
     if (s->node.n)

@@ -50,11 +50,10 @@ static void headers_append(struct buf *line, struct store_view *v, uint64_t emai
     const bool known =
         !crash_message_is_blocked() && store_summary(v, email_id, &summary) == 0 && mime_summary_check(summary) == 0;
     for (size_t i = 0; i < FIELD_N; i++) {
-        struct buf text = {0};
+        AUTO_BUF text = {};
         if (known)
             mime_summary_field(summary, fields[i], &text);
         field_append(line, buf_slice(&text), i + 1 < FIELD_N ? "," : "\r\n");
-        buf_close(&text);
     }
 }
 

@@ -152,10 +152,9 @@ static int drill_tick(struct background_job *job)
         return BACKGROUND_IDLE;
     bool ours = bucket_state_read(b->services, &st, NULL) == 0 && job->now.is_leader && st.result;
     if (buf_len(&st.bucket) == 0) {
-        json_t *all = backup_record_get(b->services, BACKUP_DIRECTORIES);
+        json_auto_t *all = backup_record_get(b->services, BACKUP_DIRECTORIES);
         ours = slice_eq(json_get_slice(json_array_get(all, 0), "node"), slice_str(b->order.node));
         b->drilled = ours ? json_incref(json_array_get(all, 0)) : NULL;
-        json_decref(all);
     }
     bucket_state_close(&st);
     if (!ours)

@@ -58,13 +58,12 @@ static uint64_t keywords_unite(struct flag_states *s, uint64_t a, uint64_t b)
 {
     const json_t *lists[] = {flag_state_keywords(s, a), flag_state_keywords(s, b)};
     struct number_map seen = {0};
-    json_t *all = json_array();
+    json_auto_t *all = json_array();
     for (size_t list = 0; list < 2; list++)
         for (size_t k = 0; k < json_array_size(lists[list]); k++)
             if (number_map_add(&seen, name_checksum(json_slice_at(lists[list], k)) | 1, 0))
                 json_array_append(all, json_array_get(lists[list], k));
     uint64_t state = flag_state_of(s, 0, all);
-    json_decref(all);
     number_map_close(&seen);
     return state;
 }

@@ -38,13 +38,12 @@ static struct import_listed listed_read(struct importing *i, const json_t *line,
 /* Without a map, only the mailbox's history tells mail that was deleted here from mail that never came. */
 static int deleted_read(struct importing *i, struct uid_set *deleted)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     if (i->is_mapped || i->mirrors)
         return 0;
     int rc = import_view_open(i, &v);
     if (rc == 0 && store_changes(v, i->mailbox, 0, NULL, NULL, deleted) != 0)
         uid_set_add(deleted, 1, UINT32_MAX); /* so much was deleted that the history has been cut */
-    store_view_close(&v);
     return rc;
 }
 

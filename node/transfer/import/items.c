@@ -127,7 +127,7 @@ static struct dav_item item_bind(struct store_view *v, const struct dav_collecti
 static int plan(struct importing *i, struct arena *a, struct incoming *items, size_t n, Merlion__Command *command)
 {
     const struct import_collection *to = &i->collection;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct dav_collection c;
     int rc = import_view_open(i, &v);
     if (rc)
@@ -146,7 +146,6 @@ static int plan(struct importing *i, struct arena *a, struct incoming *items, si
         change->if_version = in->item.version;
     }
     (void)meetings_review_add(a, command, true);
-    store_view_close(&v);
     return 0;
 }
 

@@ -95,7 +95,7 @@ struct target {
 
 static int look(struct importing *i, struct slice name, struct target *t_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_mailbox m;
     *t_r = (struct target){.uidnext = 1};
     int rc = import_view_open(i, &v);
@@ -110,7 +110,6 @@ static int look(struct importing *i, struct slice name, struct target *t_r)
                                .subscribed = m.subscribed};
         t_r->has_origin = store_origin_get(v, m.id, &t_r->origin) == 0;
     }
-    store_view_close(&v);
     return 0;
 }
 

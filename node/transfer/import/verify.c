@@ -114,19 +114,16 @@ uint64_t import_sample_stored_size(struct importing *i, uint32_t uid)
 static bool is_same_message(struct store_view *v, const struct store_message *m, const struct import_sample *s)
 {
     struct slice summary;
-    struct buf ours = {0}, theirs = {0};
+    AUTO_BUF ours = {}, theirs = {};
     for (unsigned k = 0; k < s->hash_n; k++)
         if (body_hash_eq(&m->hash, &s->hash[k]))
             return true;
     if (body_hash_eq(&m->hash, &s->cut[0]) || body_hash_eq(&m->hash, &s->cut[1]))
         return false;
-    bool is_same = store_summary(v, m->email_id, &summary) == 0 && summary.n && s->summary.n &&
-                   mime_summary_field(summary, MIME_MESSAGE_ID, &ours) &&
-                   mime_summary_field(s->summary, MIME_MESSAGE_ID, &theirs) && buf_len(&ours) &&
-                   slice_eq(buf_slice(&ours), buf_slice(&theirs));
-    buf_close(&ours);
-    buf_close(&theirs);
-    return is_same;
+    return store_summary(v, m->email_id, &summary) == 0 && summary.n && s->summary.n &&
+           mime_summary_field(summary, MIME_MESSAGE_ID, &ours) &&
+           mime_summary_field(s->summary, MIME_MESSAGE_ID, &theirs) && buf_len(&ours) &&
+           slice_eq(buf_slice(&ours), buf_slice(&theirs));
 }
 
 static bool has_lost_messages(struct importing *i, struct store_view *v)

@@ -130,13 +130,12 @@ static void result_write(struct run *run, struct store_view *v, struct migration
                   LOG_S("why", json_get_text(user, "error")));
 }
 
-static int record_decide(struct attribute_update *u, struct store_view *v, struct slice before)
+static int record_decide(struct attribute_update *u, struct store_view *v, struct slice)
 {
     struct run *run = container_of(u, struct run, update);
     const int64_t now_ms = replication_trusted_ms(u->services->replication);
     struct migration_entry entry;
     json_auto_t *user = run_user_read(run, v, &entry);
-    (void)before;
     if (!user)
         return 0;
     if (run->child.result) {
@@ -148,10 +147,9 @@ static int record_decide(struct attribute_update *u, struct store_view *v, struc
     return 0;
 }
 
-static void record_done(struct attribute_update *u, enum attribute_update_outcome outcome, int status)
+static void record_done(struct attribute_update *u, enum attribute_update_outcome outcome, int)
 {
     struct run *run = container_of(u, struct run, update);
-    (void)status;
     run->is_writing = false;
     run->is_recorded = run->child.result && outcome == ATTRIBUTE_UPDATE_DECIDED;
     run->write_ms = clock_steady_ms() + PROGRESS_MS;
@@ -199,7 +197,7 @@ static void run_start(struct migration_runner *r, struct run *run, struct store_
         return;
     const struct slice domain = domain_part(a.address);
     const int64_t now_ms = replication_trusted_ms(r->services->replication);
-    json_t *job = migration_job_read(v, domain), *user = migration_user_read(v, domain, a.id, &entry);
+    json_auto_t *job = migration_job_read(v, domain), *user = migration_user_read(v, domain, a.id, &entry);
     const enum migration_pass pass = migration_pass_next(job, user);
     if (user && pass != PASS_NONE && json_get_int(user, "next_ms") <= now_ms) {
         *run = (struct run){.due = due,
@@ -216,8 +214,6 @@ static void run_start(struct migration_runner *r, struct run *run, struct store_
             run->write_ms = clock_steady_ms() + PROGRESS_MS / 2;
         }
     }
-    json_decref(job);
-    json_decref(user);
 }
 
 /* The domain with the fewest runs goes first. The last slot is kept for requested passes, and for a domain without a run. */

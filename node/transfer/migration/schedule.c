@@ -28,12 +28,11 @@ static void due_add(struct migration_scan *scan, struct migration_due due)
     scan->due[scan->n++] = due;
 }
 
-static bool user_see(void *arg, struct slice name, struct slice value)
+static bool user_see(void *arg, struct slice name, struct slice)
 {
     struct step *step = arg;
     struct migration_schedule *s = step->schedule;
     struct migration_entry entry;
-    (void)value;
     s->account = migration_entry_account(name);
     json_auto_t *user = migration_user_read(step->view, slice_str(s->domain), s->account, &entry);
     int64_t since_ms = json_get_int(user, "request") ? -1 : json_get_int(user, "next_ms");

@@ -134,13 +134,12 @@ static json_t *details_of(const json_t *skipped)
         const json_t *entry = json_array_get(skipped, i);
         const char *mailbox =
             json_get_text(entry, strcmp(json_get_text(entry, "kind"), "item") == 0 ? "origin" : "mailbox");
-        struct buf line = {0};
+        AUTO_BUF line = {};
         buf_append_str(&line, mailbox);
         if (json_get_int(entry, "uid"))
             buf_printf(&line, ", UID %lld", (long long)json_get_int(entry, "uid"));
         buf_printf(&line, "%s%s", mailbox[0] ? ": " : "", json_get_text(entry, "reason"));
         json_array_append_new(details, shortened(buf_terminate(&line), TEXT_MAX));
-        buf_close(&line);
     }
     return details;
 }

@@ -66,9 +66,8 @@ static int secret_read(struct storage_config *c, struct err_detail *e)
     return rc;
 }
 
-static void waiting(void *arg)
+static void waiting(void *)
 {
-    (void)arg;
     (void)fputs("waiting for the bucket, which is overloaded\n", stderr);
 }
 

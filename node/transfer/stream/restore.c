@@ -349,14 +349,13 @@ static bool next_restore(void *arg, const struct store_account *was)
 
 static int owner_check(struct restoring *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int rc = live_view_open(r, &v);
     if (rc)
         return rc;
     if (store_domain_is_elsewhere(v, r->domain))
         rc = err_set(r->e, ERR_INVALID, "this cluster has given %s up: run the restore at its owner",
                      r->o->retained_domain);
-    store_view_close(&v);
     return rc;
 }
 

@@ -73,7 +73,7 @@ static struct slice own_literal_strip(struct slice address)
 /* mailctl domain suspend --defer-mail. RFC 5321 4.5.1: the postmaster stays reachable, and so does abuse@. */
 static bool is_deferred(struct store_view *v, struct slice address)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice canonical;
     bool deferred = false;
     if (store_attributes_in_use(v, OWNER_DOMAIN) && store_address_form(&arena, address, &canonical)) {
@@ -82,24 +82,20 @@ static bool is_deferred(struct store_view *v, struct slice address)
                    !slice_eq(slice_first(canonical, at), SLICE_LITERAL("abuse")) &&
                    store_domain_suspension(v, slice_from(canonical, at + 1)) == DOMAIN_SUSPENDED_DEFER;
     }
-    arena_close(&arena);
     return deferred;
 }
 
 bool backend_sender_suspended(struct backend *b, struct slice address)
 {
-    struct store_view *v;
-    struct arena arena = {0};
+    AUTO_VIEW v = nullptr;
+    AUTO_ARENA arena = {};
     struct slice canonical;
     char text[ADDRESS_TEXT_MAX];
     if (store_view_open(worker_of(b)->services->store, &v))
         return false; /* without a view, no sender is allowed either */
-    bool suspended = store_attributes_in_use(v, OWNER_DOMAIN) &&
-                     store_address_form(&arena, slice_str(address_ascii(address, text)), &canonical) &&
-                     store_domain_suspension(v, slice_from(canonical, slice_find(canonical, '@') + 1)) != DOMAIN_ACTIVE;
-    arena_close(&arena);
-    store_view_close(&v);
-    return suspended;
+    return store_attributes_in_use(v, OWNER_DOMAIN) &&
+           store_address_form(&arena, slice_str(address_ascii(address, text)), &canonical) &&
+           store_domain_suspension(v, slice_from(canonical, slice_find(canonical, '@') + 1)) != DOMAIN_ACTIVE;
 }
 
 static bool is_users_own(struct store_view *v, struct slice address)
@@ -196,14 +192,12 @@ static void list_done(struct task *t)
 
 bool backend_screen(struct backend *b, struct sender_screening *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(worker_of(b)->services->store, &v)) {
         s->status = ERR_UNAVAILABLE;
         return false;
     }
-    bool more = sender_screen_step(v, worker_of(b)->services->colleague_names, s);
-    store_view_close(&v);
-    return more;
+    return sender_screen_step(v, worker_of(b)->services->colleague_names, s);
 }
 
 void backend_list(struct backend *b, struct backend_list *op)

@@ -100,10 +100,8 @@ static void candidates_prepare(struct sender_matcher *m)
     networks_add(m);
 }
 
-static bool entry_see(void *found, struct slice name, struct slice value)
+static bool entry_see(void *found, struct slice, struct slice)
 {
-    (void)name;
-    (void)value;
     *(bool *)found = true;
     return false;
 }

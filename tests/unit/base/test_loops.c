@@ -1,4 +1,4 @@
-/* The macros that iterate over lists and JSON values. */
+/* The macros for loops and for ownership. */
 #include "base/json.h"
 #include "base/list.h"
 #include "base/mem.h"
@@ -79,10 +79,22 @@ static void taking_a_pointer_evaluates_it_once(void **)
     assert_int_equal(at, 1);
 }
 
+static void each_variable_of_a_declaration_is_released(void **)
+{
+    json_auto_t *shared = json_array();
+    {
+        json_auto_t *a = json_incref(shared), *b = json_incref(shared);
+        assert_ptr_equal(a, b);
+        assert_int_equal(shared->refcount, 3);
+    }
+    assert_int_equal(shared->refcount, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(list_items_may_be_freed), cmocka_unit_test(json_loops_continue_and_break),
-        cmocka_unit_test(json_loops_skip_other_types), cmocka_unit_test(taking_a_pointer_evaluates_it_once)};
+        cmocka_unit_test(json_loops_skip_other_types), cmocka_unit_test(taking_a_pointer_evaluates_it_once),
+        cmocka_unit_test(each_variable_of_a_declaration_is_released)};
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

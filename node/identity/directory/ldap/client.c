@@ -27,10 +27,8 @@ static int io_setup(Sockbuf_IO_Desc *io, void *stream)
 }
 
 /* Claiming that data is ready makes libldap call io_read instead of waiting by itself. */
-static int io_control(Sockbuf_IO_Desc *io, int option, void *arg)
+static int io_control(Sockbuf_IO_Desc *, int option, void *)
 {
-    (void)io;
-    (void)arg;
     return option == LBER_SB_OPT_DATA_READY;
 }
 

@@ -314,7 +314,7 @@ static void field_report(struct run *r, enum ldap_field field, enum outcome if_e
 
 static void mapping_report(struct run *r, const struct ldap_record *record)
 {
-    struct buf primary = {0}, aliases = {0};
+    AUTO_BUF primary = {}, aliases = {};
     char quota[40] = "";
     for (size_t i = 0; i < record->address_n; i++) {
         struct buf *list = i < record->primary_n ? &primary : &aliases;
@@ -342,8 +342,6 @@ static void mapping_report(struct run *r, const struct ldap_record *record)
     if (record->status > LDAP_DISABLED)
         report(r, "mapping", PASSED, NULL, "status: %s", ldap_status_names[record->status]);
     field_report(r, LDAP_FIELD_PASSWORD_STAMP, PASSED, record->password_stamp);
-    buf_close(&primary);
-    buf_close(&aliases);
 }
 
 /* Returns whether an account has one of the entry's addresses. *id_r is that account's entry: this one, if possible. */

@@ -180,9 +180,8 @@ static int tls_wait(struct ldap_stream *s, int result)
     return ldap_stream_fail(s, ERR_UNAVAILABLE, closed);
 }
 
-static int certificate_request_note(SSL *tls, void *stream)
+static int certificate_request_note(SSL *, void *stream)
 {
-    (void)tls;
     ((struct ldap_stream *)stream)->certificate_requested = true;
     return 1;
 }

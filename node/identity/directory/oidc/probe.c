@@ -68,12 +68,11 @@ static void token_try(struct probe *p)
     token_check_run(&p->token, p->provider);
 }
 
-static void introspection_tried(struct introspection *i, int status, const json_t *claims)
+static void introspection_tried(struct introspection *i, int status, const json_t *)
 {
     struct probe *p = container_of(i, struct probe, introspection);
     const struct provider *provider = p->provider;
     struct err_detail text;
-    (void)claims;
     err_set(&text, 0, "%.300s accepts the client %.150s", provider->introspection_endpoint.url,
             provider->config.client_id);
     step_add(p, "introspection", status, status ? provider->failure[REQUEST_INTROSPECTION].text : text.text);

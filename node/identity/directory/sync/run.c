@@ -154,16 +154,14 @@ static void write_end(struct session *s, struct change_write *w, const char *ref
     w->change = NULL;
 }
 
-static bool is_in_domain(struct store_view *v, const void *domain, struct slice owner)
+static bool is_in_domain(struct store_view *, const void *domain, struct slice owner)
 {
     size_t at = slice_find(owner, '@');
-    (void)v;
     return slice_eq(at < owner.n ? slice_from(owner, at + 1) : owner, slice_str(domain));
 }
 
-static bool is_anywhere(struct store_view *v, const void *arg, struct slice owner)
+static bool is_anywhere(struct store_view *, const void *, struct slice)
 {
-    (void)v, (void)arg, (void)owner;
     return true;
 }
 

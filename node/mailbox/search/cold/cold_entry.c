@@ -167,7 +167,7 @@ static void compress_append(struct slice in, struct slice summary, struct buf *o
 void cold_entry_encode(struct slice header, struct slice preview, struct slice summary, struct buf *out)
 {
     struct bytes *plain = bytes_new(header.n + preview.n);
-    struct buf runs = {0};
+    AUTO_BUF runs = {};
     size_t n = plain->n;
     memcpy(plain->p, header.p, header.n);
     if (preview.n > 0)
@@ -183,7 +183,6 @@ void cold_entry_encode(struct slice header, struct slice preview, struct slice s
         mime_put_string(out, buf_slice(&runs));
     }
     compress_append(slice_make(plain->p, n), summary, out);
-    buf_close(&runs);
     bytes_unref(&plain);
 }
 
@@ -200,7 +199,7 @@ static struct slice decompress(struct slice in, struct slice summary, struct byt
 bool cold_entry_decode(struct slice in, struct slice summary, struct cold_entry *e_r)
 {
     struct reader r = {.in = in}, runs = {0};
-    struct buf restored = {0};
+    AUTO_BUF restored = {};
     const uint8_t version = read_u8(&r);
     const size_t header_n = read_u32(&r);
     const size_t preview_n = read_u16(&r);
@@ -225,7 +224,6 @@ bool cold_entry_decode(struct slice in, struct slice summary, struct cold_entry 
         e_r->header = bytes_copy(slice_first(plain, header_n));
         e_r->preview = preview_n > 0 ? bytes_copy(slice_from(plain, header_n)) : NULL;
     }
-    buf_close(&restored);
     bytes_unref(&room);
     return e_r->header != NULL;
 }

@@ -176,7 +176,7 @@ bool blocks_suit_dictionary(struct fts *f, const struct shard *s)
 
 void blocks_recompress(struct fts *f, struct shard *s)
 {
-    struct buf text = {0}, out = {0}, rows = {0};
+    AUTO_BUF text = {}, out = {}, rows = {};
 
     dictionary_sample(f, s, &text);
     uint64_t checksum = checksum64(buf_slice(&text));
@@ -196,7 +196,4 @@ void blocks_recompress(struct fts *f, struct shard *s)
     fts_compressed_put(f, -s->id, buf_slice(&text));
     s->flags |= SHARD_HAS_DICTIONARY;
     ZSTD_freeCCtx(compressor);
-    buf_close(&text);
-    buf_close(&rows);
-    buf_close(&out);
 }

@@ -58,7 +58,7 @@ static void columns_add(struct columns *c, uint32_t slot, struct slice filters)
 /* Those of the matrix whose documents still exist. */
 static void columns_load(struct fts *f, const struct shard *s, struct columns *c)
 {
-    struct buf owners = {0}, chunks = {0};
+    AUTO_BUF owners = {}, chunks = {};
     uint8_t group[8 * FTS_FILTER_BYTES];
 
     fts_blob_get(f, shard_blob(s, BLOB_OWNERS), &owners);
@@ -73,8 +73,6 @@ static void columns_load(struct fts *f, const struct shard *s, struct columns *c
                 columns_add(c, owner_of(&owners, 8 * x + i),
                             slice_make(group + i * FTS_FILTER_BYTES, FTS_FILTER_BYTES));
     }
-    buf_close(&owners);
-    buf_close(&chunks);
 }
 
 static void columns_save(struct fts *f, const struct shard *s, struct columns *c)

@@ -138,12 +138,11 @@ static void vocabularies_load(struct fts *f, const struct shard *s, struct inver
     struct slice word;
 
     for (unsigned i = 0; i < FTS_FIELDS; i++) {
-        struct buf packed = {0};
+        AUTO_BUF packed = {};
         fts_compressed_get(f, shard_vocabulary(s, i), &packed);
         for (struct slice rest = buf_slice(&packed); fts_vocabulary_next(&rest, &word);)
             fts_vocabulary_add(&inversion->vocabularies[i], word);
         inversion->stored[i] = buf_len(&inversion->vocabularies[i].packed);
-        buf_close(&packed);
     }
 }
 

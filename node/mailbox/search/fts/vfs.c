@@ -80,9 +80,8 @@ static int checked_write(sqlite3_file *file, const void *data, int n, sqlite3_in
     return plain(file)->xWrite(file, page, n, at);
 }
 
-static int checked_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *flags_r)
+static int checked_open(sqlite3_vfs *, const char *name, sqlite3_file *file, int flags, int *flags_r)
 {
-    (void)vfs;
     int rc = plain_vfs->xOpen(plain_vfs, name, file, flags, flags_r);
     if (rc != SQLITE_OK || !(flags & SQLITE_OPEN_MAIN_DB))
         return rc;

@@ -198,10 +198,8 @@ static void *unpack_alloc(void *arena, size_t n)
     return arena_alloc(arena, n);
 }
 
-static void unpack_free(void *arena, void *p)
+static void unpack_free(void *, void *)
 {
-    (void)arena;
-    (void)p;
 }
 
 struct notes_sieve sieve_delivery_committed(struct sieve_delivery *d, struct slice packed)

@@ -402,13 +402,12 @@ static struct plan_body *redirect_body(struct sieve_delivery *d, const struct vi
     struct colleague_search s = {.identity = {d->store, v->account}, .user = v->user};
     struct author_domain author;
     if ((d->config.write->envelope->trusted && !v->parent) || (a->edits && is_altered(d, v, a, &author))) {
-        struct buf header = {0};
+        AUTO_BUF header = {};
         sieve_view_header_write(d->evaluation.view, a->edits, &header);
         author_domain_read(buf_slice(&header), &author);
         s.found = author.is_ambiguous;
         smtp_header_address_each(buf_slice(&header), "From", colleague_look, &s);
         smtp_header_address_each(buf_slice(&header), "Sender", colleague_look, &s);
-        buf_close(&header);
     }
     if (s.found)
         return plan_body_rewritten(d, v, a->edits);

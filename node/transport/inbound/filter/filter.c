@@ -148,7 +148,7 @@ static void call_begin(struct filter *f, struct filter_call *c)
 {
     static const char *const paths[] = {
         [FILTER_CHECK] = "/checkv2", [FILTER_LEARN_SPAM] = "/learnspam", [FILTER_LEARN_HAM] = "/learnham"};
-    struct buf url = {0}, headers = {0};
+    AUTO_BUF url = {}, headers = {};
     c->filter = f;
     c->begun_ms = clock_steady_ms();
     c->unsent = c->mail.header;
@@ -169,8 +169,6 @@ static void call_begin(struct filter *f, struct filter_call *c)
                               .write = response_write,
                               .done = fetched};
     fetch_begin(&c->fetch, f->http);
-    buf_close(&url);
-    buf_close(&headers);
 }
 
 void filter_ask(struct filter *f, struct filter_call *c)
