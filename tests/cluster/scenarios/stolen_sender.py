@@ -34,6 +34,20 @@ def honest_failures(w):
     w.ctl("queue", "cancel", "--all", "--yes")
 
 
+def stalled_host(w):
+    """A host that does not answer fills one account's window. Neither its other mail nor anybody else's waits for that host."""
+    user, neighbor = w.customer("patient.example", "user", "neighbor")
+    stuck, own, others = addresses("ok", 40, first=7000), addresses("ok", 30, OTHER), addresses("ok", 30, OTHER, first=100)
+    w.remote.behaviour.stalls = True
+    w.submit(user, stuck)
+    wait_for(lambda: w.attempted(stuck), 30, "the host is not asked")
+    w.submit(user, own, each=2)
+    w.submit(neighbor, others, each=2)
+    w.wait_delivered(own + others)
+    w.remote.behaviour.stalls = False
+    w.wait_delivered(stuck)
+
+
 def not_submitted(w):
     """Forwards, vacation replies and the members of a list fail, and an outsider forges bounces."""
     forwarder, away, poster, framed = w.customer("passive.example", "forwarder", "away", "poster", "framed")
@@ -137,7 +151,7 @@ def run(t):
     w, hooks = Hosting(t), Hooks(t)
     w.ctl("settings", "set", "alert.webhooks", "-", text=f"json {hooks.url}/json\n")
     w.set("alert.delay_s", "5")
-    for part in honest_failures, not_submitted:
+    for part in honest_failures, stalled_host, not_submitted:
         part(w)
         t.say(f"{part.__name__}: nobody is stopped")
     bad_list(w, hooks)

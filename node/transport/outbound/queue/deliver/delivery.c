@@ -27,7 +27,7 @@ enum {
     TOUCH_WAIT_MS = 3000, /* a delivery waits that long for touch */
     CAPPED_MS = 60000,    /* and so long at least when no more may go out */
     DELAYED_AGAIN_MS = 1000,
-    STOPPED_AGAIN_MS = 1000, /* by then its account is stopped, and the next lease holds it */
+    SENDER_AGAIN_MS = 1000, /* if its sender is stopped, the next lease holds it */
     NO_SOURCE_MIN_MS = 2000,
     NO_SOURCE_MAX_MS = 300000,
     CROWDED_MS = 30000, /* how long an attempt goes on after its first "too many connections" */
@@ -292,7 +292,7 @@ static const struct target_events target_events = {target_use, target_end};
 
 /* ---- its connection, and the message ---- */
 
-/* Its sender's window may shorten the next transaction, or delay it. A stopped sender's mail goes back to the queue. */
+/* Its sender's window may shorten the next transaction, or delay it. A paused sender's mail goes back to the queue. */
 static void transaction_begin(struct delivery *d)
 {
     struct smtp_outcome o;
@@ -301,15 +301,15 @@ static void transaction_begin(struct delivery *d)
     d->state = verdict == SENDER_MAY_SEND ? DELIVERY_SENDING : DELIVERY_BODY;
     if (verdict == SENDER_MAY_SEND)
         queue_conn_send(pool_conn(&d->user), mail);
-    if (verdict != SENDER_STOPPED)
+    if (verdict != SENDER_PAUSED)
         return;
     pool_release(&d->user);
     d->attempt.unfinished = true;
-    outcome_set(&o, SMTP_DEFERRED, "4.7.0", "not tried: sending is suspended for this account");
+    outcome_set(&o, SMTP_DEFERRED, "4.7.0", "not tried yet: sending is paused or suspended for this account");
     if (rcpt_batch_has_result(&d->batch))
         settle_all(d, &o);
     else
-        give_back_for(d, STOPPED_AGAIN_MS);
+        give_back_for(d, SENDER_AGAIN_MS);
 }
 
 static void send_now(struct delivery *d)
@@ -874,6 +874,10 @@ void delivery_begin(struct delivery *d)
     }
     if (attempt_lacks_source(&d->attempt)) {
         source_wait(d);
+        return;
+    }
+    if (senders_is_paused(&d->all->senders, &d->attempt)) {
+        give_back_for(d, SENDER_AGAIN_MS);
         return;
     }
     if (!d->attempt.cluster && !cap_take(d, route)) {

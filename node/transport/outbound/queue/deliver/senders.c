@@ -16,6 +16,7 @@ constexpr int64_t WINDOW_FIRST = 30;
 constexpr int64_t LEAD_TRUSTED = 200; /* more other replies than unknown recipients: there is no window */
 constexpr int64_t TRICKLE_MS =
     2000; /* one recipient passes a full window this often, so a slow host cannot block an account */
+constexpr int64_t STALLED_MS = 500; /* then waiting deliveries give up their connections, which other senders need */
 constexpr int64_t GATHER_MS = 2000; /* for news that cannot stop anybody */
 constexpr int64_t WRITE_WAIT_MS = 3000;
 constexpr int64_t RETRY_MS = 500;
@@ -31,7 +32,7 @@ struct sender {
         written;     /* and the part of it that is being written; only the lengths of its lists are valid */
     size_t position; /* in that command, from 1; 0: it is not in it */
     size_t unanswered, shares;
-    int64_t admitted_ms, due_ms; /* steady */
+    int64_t admitted_ms, due_ms, paused_until_ms; /* steady */
     bool is_stopping;
 };
 
@@ -176,6 +177,18 @@ static size_t window_admits(const struct sender *s, const struct standing *stand
     return clock_steady_ms() - s->admitted_ms >= TRICKLE_MS ? 1 : 0;
 }
 
+bool senders_is_paused(const struct senders *all, const struct attempt *a)
+{
+    const struct sender *s = hash_table_get(&all->accounts, key_of(&a->i.account));
+    return s && clock_steady_ms() < s->paused_until_ms && is_submitted(a);
+}
+
+static enum share_verdict sender_pause(struct sender *s)
+{
+    s->paused_until_ms = clock_steady_ms() + STALLED_MS;
+    return SENDER_PAUSED;
+}
+
 enum share_verdict senders_admit(struct senders *all, struct sender_share *share, struct rcpt_batch *b)
 {
     if (!is_submitted(b->attempt))
@@ -185,11 +198,13 @@ enum share_verdict senders_admit(struct senders *all, struct sender_share *share
     const bool is_older =
         b->attempt->i.received_ms <= standing.since_ms; /* than the last stop: it is held, or was released */
     if (standing.is_convicted || standing.state == ACCOUNT_NO_SENDING || (is_older && standing.state != ACCOUNT_ACTIVE))
-        return SENDER_STOPPED;
+        return sender_pause(s);
     if (is_older)
         return SENDER_MAY_SEND;
-    share->sender = s;
     share->recipients = window_admits(s, &standing, b->mail.n);
+    if (share->recipients == 0 && clock_steady_ms() - s->admitted_ms >= STALLED_MS)
+        return sender_pause(s);
+    share->sender = s;
     s->shares++;
     if (share->recipients == 0) {
         list_append(&all->waiting, &share->link);
@@ -224,6 +239,11 @@ void senders_answered(struct sender_share *share, const struct rcpt_batch *b)
                  refusal_classify(&r->outcome) != REFUSAL_MAYBE_TOO_MANY)
             s->others++;
     }
+    if (s && b->mail.n == 1 &&
+        b->recipients[0].outcome.kind == SMTP_DELIVERED) /* the next need not wait to pass a full window */
+        s->admitted_ms = clock_steady_ms() - TRICKLE_MS;
+    if (s)
+        s->paused_until_ms = 0;
     sender_share_end(share);
 }
 
@@ -284,7 +304,7 @@ static void write_done(struct proposal *p, int status, const Merlion__Result *r)
         if (s->position == 0)
             continue;
         const int own = status == 0 && s->position <= r->n_account_status ? r->account_status[s->position - 1] : status;
-        if (own == 0 || all->ground->draining || (status == 0 && own != ERR_CONFLICT))
+        if (status == 0 ? own != ERR_CONFLICT : all->ground->draining)
             news_forget(s);
         if (own == 0 && (s->written.unknown.n > 0 || s->written.complaints.n > 0))
             sender_judge(s);

@@ -31,14 +31,16 @@ struct sender_share {
 
 enum share_verdict : uint8_t {
     SENDER_MAY_SEND,
-    SENDER_WAITS, /* ask again when the share is resumed */
-    SENDER_STOPPED,
+    SENDER_WAITS,  /* ask again when the share is resumed */
+    SENDER_PAUSED, /* it is stopped, or its window does not move: the delivery goes back to the queue */
 };
 
 void senders_open(struct senders *all, struct ground *g);
 void senders_close(struct senders *all); /* after all shares have ended */
 void senders_tick(struct senders *all);
 
+/* Whether its sender was SENDER_PAUSED a moment ago, so that a connection would be in vain. */
+bool senders_is_paused(const struct senders *all, const struct attempt *a);
 /* After rcpt_batch_next. It may give the transaction other and fewer recipients. */
 enum share_verdict senders_admit(struct senders *all, struct sender_share *share, struct rcpt_batch *b);
 /* Before rcpt_batch_answered. Ends the share. */
