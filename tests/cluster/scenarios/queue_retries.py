@@ -74,7 +74,7 @@ def recipient_limit(r):
     users = [f"u{i}" for i in range(130)]
     r.send(*users)
     wait_for(lambda: not r.listed(), 60, lambda: f"recipients over the limit wait: {r.listed()}")
-    check(received(r.four[0]) == users, f"received: {received(r.four[0])}")
+    check(sorted(received(r.four[0])) == sorted(users), f"received: {received(r.four[0])}")
 
 
 def closed_after_delivery(r):

@@ -1,5 +1,6 @@
 """An account whose mail mostly fails is stopped early, also while a node dies, and everybody is told. Honest bulk mail stops nobody."""
 import json
+import time
 
 from support.abuse import DOWN, FAR, OTHER, Hosting, addresses, subscribers
 from support.alerts import Hooks
@@ -32,6 +33,20 @@ def honest_failures(w):
         check(name == "down" or len(w.attempted(lists[name])) == len(lists[name]), f"{name}: recipients were left out")
         w.still_sends(user)
     w.ctl("queue", "cancel", "--all", "--yes")
+
+
+def closed_company(w):
+    """All stale addresses are at one host, which answers sooner than the other."""
+    user, = w.customer("alumni.example", "editor")
+    recipients = addresses("gone", 90, first=3000) + addresses("ok", 810, OTHER, first=3000)
+    w.other.behaviour.stalls = True
+    w.submit(user, recipients)
+    wait_for(lambda: w.attempted(recipients[:90]) or w.attempted(recipients[90:]), 30, "no host is asked", 0.01)
+    time.sleep(0.4)
+    w.other.behaviour.stalls = False
+    w.wait_delivered(recipients)
+    wait_for(lambda: not w.queued(user), 60, "the stale addresses stay queued", 0.2)
+    w.still_sends(user)
 
 
 def stalled_host(w):
@@ -102,7 +117,7 @@ def bad_list(w, hooks):
     w.still_sends(user)
     check(not w.stop_reports(), f"the report stays: {w.stop_reports()}")
     check(len(w.stop_notices(user)) == 1, "the user was told twice")
-    w.submit(user, addresses("gone", 300, first=6000))
+    w.submit(user, addresses("gone", 50, first=6000), each=10)
     w.wait_stopped(user)
 
 
@@ -151,7 +166,7 @@ def run(t):
     w, hooks = Hosting(t), Hooks(t)
     w.ctl("settings", "set", "alert.webhooks", "-", text=f"json {hooks.url}/json\n")
     w.set("alert.delay_s", "5")
-    for part in honest_failures, stalled_host, not_submitted:
+    for part in honest_failures, closed_company, stalled_host, not_submitted:
         part(w)
         t.say(f"{part.__name__}: nobody is stopped")
     bad_list(w, hooks)

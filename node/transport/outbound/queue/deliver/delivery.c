@@ -305,6 +305,7 @@ static void transaction_begin(struct delivery *d)
         return;
     pool_release(&d->user);
     d->attempt.unfinished = true;
+    d->attempt.pause_ms = SENDER_AGAIN_MS;
     outcome_set(&o, SMTP_DEFERRED, "4.7.0", "not tried yet: sending is paused or suspended for this account");
     if (rcpt_batch_has_result(&d->batch))
         settle_all(d, &o);

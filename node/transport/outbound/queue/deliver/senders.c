@@ -201,6 +201,9 @@ enum share_verdict senders_admit(struct senders *all, struct sender_share *share
         return sender_pause(s);
     if (is_older)
         return SENDER_MAY_SEND;
+    if (share->mostly_failed &&
+        standing.has_window) /* one quick host with many stale addresses must not decide alone */
+        return SENDER_PAUSED;
     share->recipients = window_admits(s, &standing, b->mail.n);
     if (share->recipients == 0 && clock_steady_ms() - s->admitted_ms >= STALLED_MS)
         return sender_pause(s);
@@ -231,7 +234,10 @@ void sender_share_end(struct sender_share *share)
 void senders_answered(struct sender_share *share, const struct rcpt_batch *b)
 {
     struct sender *s = share->sender;
-    for (size_t i = 0; s && i < b->mail.n; i++) {
+    if (!s)
+        return;
+    const size_t before = buf_len(&s->unknown);
+    for (size_t i = 0; i < b->mail.n; i++) {
         const struct smtp_client_recipient *r = &b->recipients[i];
         if (r->at_rcpt && refusal_is_unknown_recipient(&r->outcome) && !b->attempt->masks[b->members[i]].is_forwarded)
             evidence_unknown_append(&s->unknown, r->address);
@@ -239,11 +245,12 @@ void senders_answered(struct sender_share *share, const struct rcpt_batch *b)
                  refusal_classify(&r->outcome) != REFUSAL_MAYBE_TOO_MANY)
             s->others++;
     }
-    if (s && b->mail.n == 1 &&
+    if (b->mail.n == 1 &&
         b->recipients[0].outcome.kind == SMTP_DELIVERED) /* the next need not wait to pass a full window */
         s->admitted_ms = clock_steady_ms() - TRICKLE_MS;
-    if (s)
-        s->paused_until_ms = 0;
+    const size_t unknown = (buf_len(&s->unknown) - before) / EVIDENCE_UNKNOWN_BYTES;
+    share->mostly_failed = unknown > 2 && 2 * unknown > b->mail.n;
+    s->paused_until_ms = 0;
     sender_share_end(share);
 }
 

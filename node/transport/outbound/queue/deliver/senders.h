@@ -27,12 +27,13 @@ struct sender_share {
     void (*resume)(struct sender_share *share);
     struct sender *sender;
     size_t recipients;
+    bool mostly_failed; /* its last transaction */
 };
 
 enum share_verdict : uint8_t {
     SENDER_MAY_SEND,
     SENDER_WAITS,  /* ask again when the share is resumed */
-    SENDER_PAUSED, /* it is stopped, or its window does not move: the delivery goes back to the queue */
+    SENDER_PAUSED, /* it is stopped, its window does not move, or its other mail goes first: back to the queue */
 };
 
 void senders_open(struct senders *all, struct ground *g);

@@ -208,7 +208,7 @@ struct verdict verdict_reach(struct attempt *a, struct queue_metrics *m)
     expire(a, v.now_ms + state_ahead_ms);
     bool late = journal_keep(a, v.now_ms);
     int64_t next = a->unfinished
-                       ? v.now_ms
+                       ? v.now_ms + a->pause_ms
                        : queue_next_ms(&g->plan.settings.schedule, a->number, v.now_ms, a->i.expires_ms, random);
     if (a->pause_ms && next > v.now_ms + a->pause_ms)
         next = v.now_ms + a->pause_ms;
