@@ -2,13 +2,13 @@
  * last day u32, and three u32 for each day. */
 #include "node/transport/outbound/evidence.h"
 
+#include "base/ascii.h"
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "store/attribute_value.h"
 #include "store/secured.h"
 #include "store/sending_stop.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -105,7 +105,7 @@ void evidence_unknown_append(struct buf *list, struct slice recipient)
     char lower[320];
     const size_t n = u64_min(recipient.n, sizeof lower);
     for (size_t i = 0; i < n; i++)
-        lower[i] = (char)tolower(recipient.p[i]);
+        lower[i] = (char)ascii_lower(recipient.p[i]);
     buf_put_u32(list, (uint32_t)checksum64(slice_make(lower, n)));
 }
 

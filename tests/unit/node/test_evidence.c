@@ -107,7 +107,7 @@ static void a_long_newsletter_passes_and_hides_no_thief_for_long(void **)
     assert_true(buf_len(&record) < 1000);
     for (n = 0; !is_convicted(); n += 10)
         fail_for(n, 10, "other.example");
-    assert_true(n <= 750);
+    assert_true(n <= 520);
 }
 
 static void replies_fade(void **)

@@ -31,14 +31,15 @@ static const char moved_attributes[] =
     "suspended web.generation limit.quota limit.user_quota limit.users limit.rate usage.bytes usage.sent "
     "directory.ldap directory.oidc directory.failing directory.hold branding.company branding.logo totp-required "
     "spoofing spoofing-except impostors impostors-except phishing-reports former-owner/* list.id group-share/* "
-    "limit.sending usage.today deleted-folder/*";
+    "limit.sending usage.today deleted-folder/* sending sending.stopped";
 static const char staying_attributes[] = "one-time-link web.logins directory.passwords usage.users user-changes move.* "
                                          "migration.job migration.enroll migration.user/* migration.left/* "
                                          "migration.report/* "
                                          "dormant/* dormant-stamp/* dormant-references calendar-link/*";
 static const char converted_attributes[] = "role/* api-token/* domain-id import-map.*"; /* by the tests below */
 static const char cluster_attributes[] =
-    "domain-renamed/* uptime.* probe.passed/* migration.changed pair.* handover.scan handover.receipt/* purge/*";
+    "domain-renamed/* uptime.* probe.passed/* migration.changed pair.* handover.scan handover.receipt/* purge/* "
+    "sending-stop/*";
 
 static const char moved_tables[] =
     "ACCOUNT USAGE ADDRESS DOMAIN MAILBOX NAME MESSAGE RUNS CONTENT SUMMARY HASH NOTE SHARE SHARED "
