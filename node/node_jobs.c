@@ -54,6 +54,7 @@
 #include "node/transfer/backup/encryption.h"
 #include "node/transfer/backup/schedule.h"
 #include "node/transfer/migration/runner.h"
+#include "node/transport/domain/blocklist_watch.h"
 #include "node/transport/inbound/checks/checks.h"
 #include "node/transport/outbound/queue/pool_migration.h"
 #include "node/transport/outbound/queue/pool_watch.h"
@@ -231,6 +232,8 @@ void node_jobs_start(struct node *n)
         {"mail-reports", SECOND, ON_QUEUE_LOOP, NEEDS_LEADER, .calls.run = queue_reports_run},
         {"pools", SECOND, ON_MAIN_LOOP, NEEDS_MEMBER, pool_watch_job, .state = n->pool_watch},
         {"pool-migration", SECOND, ON_SHARED_THREAD, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = pool_migration_run},
+        {"blocklists", 2 * SECOND, ON_MAIN_LOOP, NEEDS_MEMBER, blocklist_watch_job,
+         blocklist_watch_new(&n->loop, c->queue_resolvers, c->hostname), .patience_s = LONG_STEPS},
 
         /* Search and storage */
         {"indexer", 3 * SECOND, ON_LOW_PRIORITY_THREAD, NEEDS_LEVEL, indexer_job, n->indexer, .is_off = !n->indexer,

@@ -1,7 +1,8 @@
-/* The input as a report file, as a message with reports, and as a DMARC record with rua addresses. */
+/* The input as a report file, as a message with reports or a complaint, and as a DMARC record with rua addresses. */
 #include "base/escape.h"
 #include "protocol/dmarc/aggregate.h"
 #include "protocol/mime/summary.h"
+#include "protocol/report/arf.h"
 #include "protocol/report/summary.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -35,6 +36,16 @@ static void rua_check(struct slice record)
         ENSURE(dmarc_destination_host(&all.list[i])[0] && !strpbrk(all.list[i].address, "\r\n<>, "));
 }
 
+static void complaint_check(struct slice message, struct slice summary)
+{
+    struct arf_parts parts;
+    AUTO_BUF header = {}, recipient = {};
+    if (arf_parts_find(summary, &parts) &&
+        arf_read(&parts, slice_first(slice_from(message, parts.report.body_at), parts.report.body_n),
+                 slice_first(slice_from(message, parts.original.body_at), parts.original.body_n), &header, &recipient))
+        ENSURE(buf_len(&header) <= message.n);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct slice in = slice_make(data, n);
@@ -53,6 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         report_take(s, &r, report_part_read(in, &parts[i], &r, &e), &sender);
     result_check(report_summary_json(s));
     rua_check(in);
+    complaint_check(in, buf_slice(&summary));
     buf_close(&summary);
     report_summary_free(&s);
     return 0;

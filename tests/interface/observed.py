@@ -408,6 +408,7 @@ def sieve(s):
 
 
 def queue(s, node):
+    s.ctl("queue senders example.org --sort complaints --days 1 --limit 5")
     s.ctl("settings set queue.hosts HOSTS", HOSTS=f"relay.example {node.closed}")
     s.ctl("settings set queue.routes ROUTES", ROUTES=f"* host=relay.example:{node.port['closed']}")
     with smtplib.SMTP_SSL("127.0.0.1", node.port["submission"], "client.example", context=s.tls, timeout=TIMEOUT_S) as smtp:

@@ -19,6 +19,7 @@ import { queueScreen } from "./queue.js";
 import { roomsScreen } from "./rooms.js";
 import { sendersScreen } from "./senders.js";
 import { settingsScreen } from "./settings.js";
+import { topSendersScreen } from "./top_senders.js";
 import { traceScreen } from "./trace.js";
 import { uptimeScreen } from "./uptime.js";
 import { usersScreen } from "./users.js";
@@ -30,7 +31,7 @@ start({
   groups: [
     { screens: [healthScreen, balancersScreen, alertsScreen, uptimeScreen] },
     { title: "Accounts", screens: [usersScreen, aliasesScreen, roomsScreen, domainsScreen, importScreen, migrationScreen, directoryScreen] },
-    { title: "Mail", screens: [queueScreen, traceScreen, junkScreen, sendersScreen, deletedScreen, purgeScreen] },
+    { title: "Mail", screens: [queueScreen, topSendersScreen, traceScreen, junkScreen, sendersScreen, deletedScreen, purgeScreen] },
     { title: "System", screens: [backupsScreen, accessScreen, settingsScreen, auditScreen] },
   ],
 });

@@ -5,6 +5,7 @@
 #include "node/admin/common/attributes.h"
 #include "node/admin/common/mail.h"
 #include "node/core/settings/settings.h"
+#include "store/attribute_value.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
 #include "store/safe_defaults.h"
@@ -37,13 +38,6 @@ const char *user_limit_field_objection(struct store_view *v, const struct store_
                                                                         : nullptr;
 }
 
-static struct slice stored_limit(struct store_view *v, const struct admin_scope *user)
-{
-    struct slice value;
-    (void)store_attribute_get(v, user->owner, SLICE_LITERAL(USER_SENDING_LIMIT), &value);
-    return value;
-}
-
 /* The hourly limit that the user has with `own`. */
 static uint64_t hourly_in_effect(struct store_view *v, const struct admin_scope *user, struct sending_limit own,
                                  bool *is_extra_r)
@@ -52,7 +46,8 @@ static uint64_t hourly_in_effect(struct store_view *v, const struct admin_scope 
     const struct hourly_limit limit = sending_limit_hourly(own, setting_number(v, SETTING_QUEUE_RATE, UINT32_MAX),
                                                            store_domain_number(v, domain, DOMAIN_RATE));
     *is_extra_r = limit.is_extra;
-    return store_domain_has_several_users(v, domain) ? limit.with_colleagues : limit.alone;
+    const bool shares = store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS && store_domain_has_several_users(v, domain);
+    return shares ? limit.with_colleagues : limit.alone;
 }
 
 static void limit_show(struct admin_call *c, json_t *data)
@@ -62,7 +57,7 @@ static void limit_show(struct admin_call *c, json_t *data)
     struct store_view *v = admin_scope_if_possible(c, "address", SCOPE_USER, &user);
     if (!v)
         return;
-    const struct slice stored = stored_limit(v, &user);
+    const struct slice stored = attribute_value(v, user.owner, USER_SENDING_LIMIT);
     json_object_update_new(data, user_limit_field_write(stored));
     json_object_set_new(data, "in_effect", number(hourly_in_effect(v, &user, sending_limit_parse(stored), &is_extra)));
     json_object_set_new(data, "extra", json_boolean(is_extra));
@@ -71,7 +66,7 @@ static void limit_show(struct admin_call *c, json_t *data)
 static void limit_change(struct admin_call *c, struct store_view *v, const struct admin_scope *user)
 {
     bool is_extra;
-    const struct slice before = stored_limit(v, user);
+    const struct slice before = attribute_value(v, user->owner, USER_SENDING_LIMIT);
     struct sending_limit own = sending_limit_parse(before);
     const bool is_operators = before.n > 0 && !own.by_domain, sets_hourly = admin_arg_given(&c->request, "hourly");
     own.by_domain = c->principal.role != ROLE_ADMINISTRATOR;
@@ -89,7 +84,7 @@ static void limit_change(struct admin_call *c, struct store_view *v, const struc
         admin_fail(c, ERR_DENIED, "an administrator of the cluster can give more",
                    "the domain's allowance gives one user at most %" PRIu64 " recipients an hour", in_effect);
     } else {
-        struct buf after = {};
+        AUTO_BUF after = {};
         sending_limit_write(own, &after);
         c->after = limit_show;
         admin_attribute_replace(c,
@@ -98,7 +93,6 @@ static void limit_change(struct admin_call *c, struct store_view *v, const struc
                                                                       .before = before,
                                                                       .after = buf_slice(&after)},
                                 "address");
-        buf_close(&after);
     }
 }
 

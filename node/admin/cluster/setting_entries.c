@@ -29,6 +29,7 @@ static const struct list_setting {
     {SETTING_QUEUE_ROUTES, LINES, ""},      {SETTING_QUEUE_POOLS, LINES, ""},
     {SETTING_QUEUE_WARMUP, LINES, ""},      {SETTING_RELAY_NETWORKS, WORDS_WITH_OPTIONS, ""},
     {SETTING_RELAY_SENDERS, WORDS, NULL},   {SETTING_CHECK_GATEWAYS, WORDS, ""},
+    {SETTING_ABUSE_BLOCKLISTS, WORDS, ""},  {SETTING_ABUSE_REPORTERS, WORDS, "none"},
     {SETTING_CHECKLIST_SKIP, WORDS, ""},    {SETTING_FILTER_SPAM_MILTERS, WORDS, ""},
 };
 
@@ -251,7 +252,8 @@ ADMIN_OPERATION(settings_add, 1142, edit_begin,
     .summary = "Add entries to a setting that is a list",
     .about = "Keeps the other entries, also those that someone else adds at the same time. An unset setting starts from "
              "its default. An entry with the same first word is replaced.\n\n"
-             "In `check.except`, `check.gateways`, `check.lists`, `check.trusted`, `certificates`, `checklist.skip`, `journal.of`, "
+             "In `abuse.blocklists`, `abuse.reporters`, "
+             "`check.except`, `check.gateways`, `check.lists`, `check.trusted`, `certificates`, `checklist.skip`, `journal.of`, "
              "`leader.prefer`, `network.except` and `relay.senders`, an entry is a word. In `relay.networks`, it is a network with its "
              "options. In `queue.hosts`, `queue.pools`, `queue.routes` and `queue.warmup`, it is a line.",
     .manual = "reference/settings.md",

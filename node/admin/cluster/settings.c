@@ -14,6 +14,7 @@
 #include "node/identity/auth/unusual.h"
 #include "node/transport/outbound/evidence.h"
 #include "node/transfer/backup/schedule.h"
+#include "node/transport/delivery/complaints/complaint.h"
 #include "node/transport/domain/access.h"
 #include "node/transport/domain/topology.h"
 #include "node/transport/inbound/checks/checks.h"

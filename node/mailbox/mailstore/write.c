@@ -13,6 +13,7 @@
 #include "node/identity/auth/auth.h"
 #include "node/transport/delivery/answers.h"
 #include "node/transport/delivery/body_in.h"
+#include "node/transport/delivery/complaints/complaint.h"
 #include "node/transport/delivery/imip/imip.h"
 #include "node/core/command/command.h"
 #include "node/core/command/command_queue.h"
@@ -601,8 +602,9 @@ static void calendar_searched(void *flow)
         delivery_begin(f);
 }
 
-static void calendar_search(struct write_flow *f)
+static void calendar_search(void *flow)
 {
+    struct write_flow *f = flow;
     f->imip = imip_begin(f->worker, f->w, &f->prepared[0].ending, calendar_searched, f);
     if (!f->imip)
         calendar_searched(f);
@@ -632,7 +634,7 @@ static void flow_body_done(struct write_flow *f, int status)
     else if (is_more_than_a_step(f))
         flow_end(f, ERR_TOOBIG);
     else if (f->delivery)
-        calendar_search(f);
+        complaint_search(f->worker, f->w, &f->prepared[0].ending, calendar_search, f);
     else
         flow_propose(f);
 }

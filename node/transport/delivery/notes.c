@@ -1,8 +1,8 @@
 #include "node/transport/delivery/notes.h"
 
 #include "node/transport/delivery/reject_log.h"
+#include "protocol/mime/first_value.h"
 #include "protocol/mime/record.h"
-#include "protocol/mime/text.h"
 #include "protocol/session.h"
 #include "protocol/smtp/client.h"
 
@@ -40,11 +40,7 @@ static void author_note(struct note *n, struct slice author, struct slice sender
 
 static struct slice header_value(struct slice header, const char *name)
 {
-    struct header_field f;
-    for (size_t at = 0; header_next(header, &at, &f);)
-        if (slice_ieq(f.name, slice_str(name)))
-            return slice_first(slice_trim(f.value), NOTE_TEXT_MAX);
-    return SLICE_LITERAL("");
+    return slice_first(header_first_value(header, name), NOTE_TEXT_MAX);
 }
 
 static bool ends_address(uint8_t c)

@@ -135,7 +135,7 @@ EXPECTED = {
     "share list": ("DHA*", {}), "share add": ("D", {**USER, "members": ["none@$domain"]}),
     "share remove": ("D", {**USER, "members": ["none@$domain"]}),
 
-    "queue list": ("DHA*", {}), "queue show": ("DHA*", {"id": "0"}), "queue stats": ("HA", {}),
+    "queue list": ("DHA*", {}), "queue show": ("DHA*", {"id": "0"}), "queue stats": ("HA", {}), "queue senders": ("DA*", {}),
     "queue flush": ("D*", {"domain": "none.example"}), "queue hold": ("D*", {"ids": ["0"]}), "queue release": ("D*", {"ids": ["0"]}),
     "queue retry": ("D*", {"ids": ["0"]}), "queue cancel": ("D*", {"ids": ["0"]}),
     "trace": ("DHA*", {"what": ["far.example"]}), "audit": ("DA*", {}), "audit dump": ("A", {}), "audit verify": ("A", {}),

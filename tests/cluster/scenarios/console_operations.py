@@ -124,6 +124,15 @@ def queue(t, page, node, sender):
     wait_for(lambda: not ask(node, "queue", "list")["queue"], 30, "the queue does not empty")
     check([arrival.recipients for arrival in sink.arrivals] == [["second@later.example"]], "the wrong messages were delivered")
 
+    wait_for(lambda: ask(node, "queue", "senders")["senders"], 30, "the delivery is not counted")
+    open_screen(page, "Top senders")
+    page.find("link", sender)
+    page.select("Rank by", "Complaints")
+    page.fill("Domain", sender.split("@")[1])
+    page.click("button", "Show")
+    page.see("0 (0%)")
+    page.audit("top-senders")
+
 
 def purge_and_restore(page, node, users):
     client = Smtp(node, "lmtp")

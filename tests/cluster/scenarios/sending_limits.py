@@ -2,8 +2,9 @@
 import json
 import time
 
+from support import upgrading
 from support.api import Api
-from support.cluster import check
+from support.cluster import PASSWORD, check
 from support.mail import Refused, Uncertain
 from support.mailctl import ask
 from support.queue_world import World
@@ -87,7 +88,25 @@ def abuse_address(w):
     check(w.inbox(ANN, "locked"), "an alias whose target refuses mail, in a suspended domain")
 
 
+def upgrade(t):
+    cluster = upgrading.previous_cluster(t, nodes=1)
+    node = cluster.nodes[0]
+    for domain in "a.example", "b.example":
+        node.ctl("domain", "add", domain)
+        node.ctl("domain", "limit", domain, "--rate", "20")
+    for user in ANN, BOB, SOLO:
+        node.ctl("user", "add", user, "--password-stdin", text=PASSWORD + "\n")
+    upgrading.upgrade(cluster)
+    check(upgrading.affected(node)["sending-limit-shared"] == ["a.example"], upgrading.affected(node))
+    check(ask(node, "user", "limit", ANN)["in_effect"] == 20, "the share applies before finalizing")
+    check("upgrade finalize" in node.ctl("user", "limit", ANN, "--daily", "5", ok=False).stderr, "a limit that nothing enforces")
+    upgrading.finalize(cluster)
+    check(ask(node, "user", "limit", ANN, "--daily", "5")["in_effect"] == 10, "after finalizing")
+    node.stop()
+
+
 def run(t):
+    upgrade(t)
     w = World(t, nodes=1)
     for domain in "a.example", "b.example":
         w.ctl("domain", "add", domain)

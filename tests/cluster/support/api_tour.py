@@ -242,6 +242,7 @@ def queue(api):
     [row] = rows(api, "queue list", "queue", limit=10)
     rows(api, "queue show", "attempts", id=row["id"])
     api.call("queue stats")
+    api.call("queue senders", sort="failures", days=1)
     for verb in ("hold", "release", "retry"):
         api.call(f"queue {verb}", ids=[str(row["id"])])
     api.call("queue flush")

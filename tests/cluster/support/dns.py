@@ -45,7 +45,7 @@ class Dns(threading.Thread):
     def __init__(self, records=None, port=0, address="127.0.0.1"):
         super().__init__(daemon=True)
         self.records, self.silent, self.failing, self.signed = dict(records or {}), set(), set(), set()
-        self.asked = []
+        self.asked, self.refused = [], set()  # the names in `refused` get REFUSED
         self.socket = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind((address, port))
         self.address = "%s:%d" % self.socket.getsockname()[:2]
@@ -84,8 +84,8 @@ class Dns(threading.Thread):
         if name in self.silent:
             return None
         found = self.answers(name, kind)
-        code = 2 if name in self.failing else 0 if name in self.records else 3
-        if code == 2:
+        code = 2 if name in self.failing else 5 if name in self.refused else 0 if name in self.records else 3
+        if code in (2, 5):
             found = []
         secure = 0x20 & query[3] if all(map(self.is_signed, [name] + [owner for owner, _ in found])) else 0
         out = query[:2] + struct.pack(">HHHHH", 0x8580 | code | secure, 1, len(found), 0, 0) + query[12:at + 4]

@@ -37,6 +37,7 @@ COMPANIONS = {"filter.controller": {"filter.rspamd": KEY_TEXTS["filter.rspamd"],
               **{key: OTHER_CERTIFICATE for key in OTHER_CERTIFICATE}}
 # Values that work, for the settings whose examples in the reference are missing or name other machines. No value: it is not varied.
 SETTING_TEXTS = {
+    "abuse.blocklists": ["bl.example"], "abuse.reporters": ["none"],
     "acknowledge.degrade_after_s": ["60"], "alert.to": [READER, "none"], "alert.webhooks": ["json http://127.0.0.1:11334/"],
     "balancer.addresses": ["127.0.0.1"], "certificates.eab": ["id=key password=c2VjcmV0c2VjcmV0c2VjcmV0"],
     "certificates": [],  # it needs a CA, which the scenario `certificates` has

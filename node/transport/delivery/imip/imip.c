@@ -72,18 +72,6 @@ bool imip_part_find(struct slice summary, struct mime_record *part_r)
     return part_find(&r, &root, part_r) && part_r->body_n <= ENCODED_MAX;
 }
 
-/* Empty after an error of the disk. */
-static void range_read(const struct imip *m, uint64_t at, uint64_t n, struct buf *out)
-{
-    struct sieve_blob blob = {.record = m->message->result.record, .draft = m->message->draft};
-    struct slice bytes;
-    while (buf_len(out) < n && sieve_blob_reader(&blob).read(&blob, at + buf_len(out), &bytes) == 0)
-        buf_append_slice(out, slice_first(bytes, n - buf_len(out)));
-    bytes_unref(&blob.piece);
-    if (buf_len(out) < n)
-        buf_clear(out);
-}
-
 struct slice imip_part_decode(struct arena *a, const struct mime_record *part, struct slice encoded)
 {
     struct buf text = {0}, decoded = {0};
@@ -128,13 +116,13 @@ static void message_read(struct compute_job *work)
     struct buf header = {0}, encoded = {0};
     AUTO_ARENA tree = {};
     struct ical_object object;
-    range_read(m, 0, m->header_n, &header);
+    sieve_blob_range_read(m->message->result.record, m->message->draft, 0, m->header_n, &header);
     smtp_header_address_each(buf_slice(&header), "From", author_take, m);
     bool is_verified = m->job.from.n > 0 && is_author_verified(m, buf_slice(&header));
     buf_close(&header);
     if (!is_verified)
         return;
-    range_read(m, m->part.body_at, m->part.body_n, &encoded);
+    sieve_blob_range_read(m->message->result.record, m->message->draft, m->part.body_at, m->part.body_n, &encoded);
     struct slice text = imip_part_decode(&m->arena, &m->part, buf_slice(&encoded));
     buf_close(&encoded);
     if (ical_validate(&tree, text, ICAL_ALLOW_METHOD, &object) == ICAL_VALID &&

@@ -39,6 +39,17 @@ struct sieve_reader sieve_blob_reader(struct sieve_blob *b)
     return (struct sieve_reader){read_at, b};
 }
 
+void sieve_blob_range_read(struct bytes *record, struct blob_draft *draft, uint64_t at, uint64_t n, struct buf *out)
+{
+    struct sieve_blob blob = {.record = record, .draft = draft};
+    struct slice bytes;
+    while (buf_len(out) < n && read_at(&blob, at + buf_len(out), &bytes) == 0)
+        buf_append_slice(out, slice_first(bytes, n - buf_len(out)));
+    bytes_unref(&blob.piece);
+    if (buf_len(out) < n)
+        buf_clear(out);
+}
+
 /* The header is searched from its start each time, so the amount read doubles between searches. */
 static int header_load(struct sieve_blob *b)
 {

@@ -44,5 +44,7 @@ void sieve_blob_close(struct sieve_blob *b);
 /* Sets b->message, unless it is set. Returns 0, or an error of the disk. */
 int sieve_blob_parse(struct sieve_blob *b);
 struct sieve_reader sieve_blob_reader(struct sieve_blob *b);
+/* Bytes of a message that arrived, from its record or its draft. `out` must be empty, and stays so after an error of the disk. */
+void sieve_blob_range_read(struct bytes *record, struct blob_draft *draft, uint64_t at, uint64_t n, struct buf *out);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <ctype.h>
+#include <stdio.h>
 
 enum {
     KEY_MIN = 5,            /* shorter labels, such as "zen" and "mail", are not removed from a list's text */
@@ -80,6 +81,31 @@ bool list_entry_selects(const struct list_entry *e, const char *address)
 
     return e->codes.n == 0 ||
            (inet_pton(AF_INET, address, bytes) == 1 && pattern_match(e->codes, bytes, &matches) && matches);
+}
+
+bool list_entry_query(const struct list_entry *e, const char *address, char name_r[LIST_QUERY_MAX])
+{
+    if (!dns_reverse(address, name_r))
+        return false;
+    snprintf(strstr(name_r, strchr(address, ':') ? "ip6.arpa" : "in-addr.arpa"), LIST_ZONE_MAX, "%.*s", (int)e->zone.n,
+             (const char *)e->zone.p);
+    return true;
+}
+
+const char *list_entry_judge(const struct list_entry *e, const struct dns_answer *a, bool *is_selected_r)
+{
+    const char *fault = NULL;
+
+    *is_selected_r = false;
+    for (unsigned i = 0; a->result == DNS_FOUND && i < a->n; i++) {
+        if (strncmp(a->addresses[i], "127.255.255.", 12) == 0)
+            return "the blocklist refuses queries from this resolver, or its query limit is exceeded: see its terms of "
+                   "use and [queue] resolvers";
+        if (strncmp(a->addresses[i], "127.", 4) != 0)
+            fault = "invalid blocklist response: the address is outside 127.0.0.0/8";
+        *is_selected_r |= list_entry_selects(e, a->addresses[i]);
+    }
+    return fault;
 }
 
 /* ---- the name ---- */

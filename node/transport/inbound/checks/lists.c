@@ -105,21 +105,14 @@ static void address_got(struct ask *q, const struct dns_answer *a)
     struct run *r = q->run;
     struct blocklist *l = list_of(r, q);
     char name[LIST_ZONE_MAX + 16];
-    bool found = heard(r, l, a), of_us = false, nonsense = false, selected = false;
-    for (unsigned i = 0; found && i < a->n; i++) {
-        of_us = of_us || strncmp(a->addresses[i], "127.255.255.", 12) == 0;
-        nonsense = nonsense || strncmp(a->addresses[i], "127.", 4) != 0;
-        selected = selected || list_entry_selects(&listing_of(r, q)->entry, a->addresses[i]);
-    }
-    if (of_us)
-        list_rest(r, l, WRONG_MS,
-                  "the blocklist refuses queries from this resolver, or its query limit is exceeded: see its terms of "
-                  "use and [queue] resolvers");
-    else if (nonsense)
-        list_rest(r, l, WRONG_MS, "invalid blocklist response: the address is outside 127.0.0.0/8");
-    if (a->result != DNS_TEMPORARY && !of_us && !nonsense && (!selected || l->proven_until_ms > clock_steady_ms()))
+    bool selected;
+    const char *fault = list_entry_judge(&listing_of(r, q)->entry, a, &selected);
+    heard(r, l, a);
+    if (fault)
+        list_rest(r, l, WRONG_MS, fault);
+    if (a->result != DNS_TEMPORARY && !fault && (!selected || l->proven_until_ms > clock_steady_ms()))
         atomic_fetch_and(&r->all->lists_silent, ~bit_of(r, l)); /* as it should */
-    if (!selected || of_us || nonsense) {
+    if (!selected || fault) {
         run_part_end(r);
     } else if (l->proven_until_ms > clock_steady_ms()) {
         words_ask(r, q);
@@ -129,7 +122,7 @@ static void address_got(struct ask *q, const struct dns_answer *a)
     }
 }
 
-static void list_begin(struct run *r, unsigned i, struct slice zone, const char *reverse)
+static void list_begin(struct run *r, unsigned i, struct slice zone)
 {
     struct blocklist *l = &r->all->lists[i];
     struct listing *g = &r->listings[i];
@@ -138,9 +131,8 @@ static void list_begin(struct run *r, unsigned i, struct slice zone, const char 
         memcpy(l->zone, zone.p, zone.n);
     }
     memcpy(g->zone, l->zone, sizeof g->zone);
-    if (l->rests_until_ms > clock_steady_ms())
+    if (l->rests_until_ms > clock_steady_ms() || !list_entry_query(&g->entry, r->check->client, g->name))
         return;
-    snprintf(g->name, sizeof g->name, "%s%s", reverse, l->zone);
     run_part_begin(r);
     run_ask(r, &r->asks[LIST_ASKS + i], DNS_A, g->name, address_got);
 }
@@ -149,9 +141,7 @@ void lists_begin(struct run *r)
 {
     struct store_view *v;
     struct slice word;
-    char reverse[DNS_REVERSE_MAX];
-    if (client_is_private(r->check->client) || !dns_reverse(r->check->client, reverse) ||
-        store_view_open(r->all->services->store, &v))
+    if (client_is_private(r->check->client) || store_view_open(r->all->services->store, &v))
         return;
     struct slice list = setting_value(v, SETTING_CHECK_LISTS);
     if (list.n)
@@ -159,10 +149,9 @@ void lists_begin(struct run *r)
     store_view_close(&v);
     if (atomic_exchange(&r->all->lists_mark, checksum64(list)) != checksum64(list))
         atomic_store(&r->all->lists_silent, 0);
-    *strstr(reverse, strchr(r->check->client, ':') ? "ip6.arpa" : "in-addr.arpa") = 0;
     for (unsigned i = 0; i < LISTS_MAX && setting_word_next(&list, &word); i++)
         if (list_entry_parse(word, &r->listings[i].entry))
-            list_begin(r, i, r->listings[i].entry.zone, reverse);
+            list_begin(r, i, r->listings[i].entry.zone);
 }
 
 /* Of the lists that the setting names now. */

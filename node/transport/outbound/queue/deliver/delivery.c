@@ -4,6 +4,7 @@
 #include "base/domain_part.h"
 #include "base/log.h"
 #include "node/core/crash/blocks.h"
+#include "node/transport/outbound/feedback_id.h"
 #include "node/transport/outbound/queue/deliver/caps.h"
 #include "node/transport/outbound/queue/deliver/delayed.h"
 #include "node/core/settings/settings.h"
@@ -299,6 +300,10 @@ static void transaction_begin(struct delivery *d)
     struct smtp_client_mail *mail = rcpt_batch_next(&d->batch);
     const enum share_verdict verdict = senders_admit(&d->all->senders, &d->share, &d->batch);
     d->state = verdict == SENDER_MAY_SEND ? DELIVERY_SENDING : DELIVERY_BODY;
+    if (verdict == SENDER_MAY_SEND && senders_is_submitted(&d->attempt)) {
+        feedback_id_write(d->attempt.ground->services->replication, &d->attempt.i, mail, &d->front);
+        mail->front = buf_slice(&d->front);
+    }
     if (verdict == SENDER_MAY_SEND)
         queue_conn_send(pool_conn(&d->user), mail);
     if (verdict != SENDER_PAUSED)

@@ -156,7 +156,7 @@ static struct standing sender_judge(struct sender *s)
 
 /* ---- deliveries ---- */
 
-static bool is_submitted(const struct attempt *a)
+bool senders_is_submitted(const struct attempt *a)
 {
     return a->i.account != 0 && !a->cluster && !attempt_is_redirect(a) &&
            !(a->i.flags & (QUEUE_NOTICE | QUEUE_OPERATOR | QUEUE_LOCAL | QUEUE_DELAYED | QUEUE_JOURNAL)) &&
@@ -191,7 +191,7 @@ static enum share_verdict sender_pause(struct sender *s)
 
 enum share_verdict senders_admit(struct senders *all, struct sender_share *share, struct rcpt_batch *b)
 {
-    if (!is_submitted(b->attempt))
+    if (!senders_is_submitted(b->attempt))
         return SENDER_MAY_SEND;
     struct sender *s = sender_get(all, b->attempt->i.account);
     const struct standing standing = sender_judge(s);
@@ -256,7 +256,7 @@ void senders_answered(struct sender_share *share, const struct rcpt_batch *b)
 
 void senders_settled(struct senders *all, const struct attempt *a)
 {
-    struct sender *s = is_submitted(a) ? sender_get(all, a->i.account) : nullptr;
+    struct sender *s = senders_is_submitted(a) ? sender_get(all, a->i.account) : nullptr;
     for (size_t i = 0; s && i < a->mail.n; i++) {
         s->delivered += !a->masks[i].is_forwarded && a->mail.recipients[i].outcome.kind == SMTP_DELIVERED;
         s->failed += !a->masks[i].is_forwarded && a->mail.recipients[i].outcome.kind == SMTP_FAILED;

@@ -36,6 +36,7 @@ enum share_verdict : uint8_t {
     SENDER_PAUSED, /* it is stopped, its window does not move, or its other mail goes first: back to the queue */
 };
 
+bool senders_is_submitted(const struct attempt *a); /* only such mail is evidence for or against its account */
 void senders_open(struct senders *all, struct ground *g);
 void senders_close(struct senders *all); /* after all shares have ended */
 void senders_tick(struct senders *all);
