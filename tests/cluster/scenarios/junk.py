@@ -66,7 +66,8 @@ def release(cluster, api, companion, ann, eve):
     found = [(row["mailbox"], row["uid"], row["in_junk"]) for row in api.call("mail search", subject="offer")["mail"]]
     check(found == [("INBOX", moved["uid"], False)], found)
     wait_for(lambda: companion.lessons().count(["ham", "offer"]) == len(cluster.nodes), 60, companion.lessons)
-    wait_for(lambda: [s["what"] for s in steps()[-2:]] == ["Junk to INBOX by token:boss", "INBOX, unread"], 60, steps)
+    wait_for(lambda: [s["what"] for s in steps()[-2:]] == ["Junk to INBOX by token:boss", "INBOX, not marked as read"],
+             60, steps)
 
     def audited():
         return [(c["command"], c["outcome"]) for c in json.loads(node.ctl("audit", "--who", "token:boss", "--json").stdout)["commands"]]
