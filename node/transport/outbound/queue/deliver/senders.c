@@ -180,7 +180,7 @@ static size_t window_admits(const struct sender *s, const struct standing *stand
 bool senders_is_paused(const struct senders *all, const struct attempt *a)
 {
     const struct sender *s = hash_table_get(&all->accounts, key_of(&a->i.account));
-    return s && clock_steady_ms() < s->paused_until_ms && is_submitted(a);
+    return s && clock_steady_ms() < s->paused_until_ms && senders_is_submitted(a);
 }
 
 static enum share_verdict sender_pause(struct sender *s)
