@@ -39,6 +39,10 @@ void replication_now(struct replication *r, struct replication_now *n_r)
     *n_r = (struct replication_now){.cluster_id = 1};
 }
 
+void replication_tell(struct replication *, uint64_t, struct slice)
+{
+}
+
 void replication_body_put(struct replication *r, struct body_put *p)
 {
     (void)r;
