@@ -4,6 +4,7 @@ import io
 import os
 import time
 
+from support.abuse import From
 from support.api import Api, Problem
 from support.cluster import PASSWORD, check, wait_for
 from support.dav import Dav, event, made
@@ -14,16 +15,6 @@ from support.managesieve import ManageSieve, literal
 
 ANN, BOB, EVE = "ann@a.example", "bob@a.example", "eve@b.example"
 SUBJECT = "=1+1 letter"  # a spreadsheet must not evaluate it
-
-
-class From:
-    """A node as a client at another address reaches it."""
-
-    def __init__(self, node, address):
-        self.node, self.cluster, self.address = node, node.cluster, address
-
-    def connect(self, service, timeout=60):
-        return self.node.connect(service, timeout, self.address)
 
 
 def letter(n):

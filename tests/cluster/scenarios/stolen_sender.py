@@ -2,15 +2,17 @@
 import json
 import time
 
-from support.abuse import DOWN, FAR, OTHER, Hosting, addresses, subscribers
+from support.abuse import DOWN, FAR, OTHER, From, Hosting, addresses, subscribers
 from support.alerts import Hooks
 from support.cluster import check, wait_for
-from support.mail import Smtp
+from support.mail import Imap, Smtp
 from support.mailctl import ask, fails
 from support.smtp import transmit
 from support.submit import Submit, message
 
 ATTEMPTS_MAX = 99
+CUSTOMERS = 20
+THIEF_ADDRESS = "127.66.0.1"
 
 
 def honest_failures(w):
@@ -121,6 +123,33 @@ def bad_list(w, hooks):
     w.wait_stopped(user)
 
 
+def bystanders(w):
+    """Adds customers until the cluster has CUSTOMERS. Returns a user of each new one."""
+    users = []
+    for i in range(len(ask(w, "domain", "list")["domains"]), CUSTOMERS):
+        w.ctl("domain", "add", f"customer{i}.example")
+        users.append(w.user(f"user@customer{i}.example"))
+    return users
+
+
+def mailbox_copied(w, node, user):
+    """The owner reads all mail, and the thief a part of it through this node. Returns the Message-IDs of that part."""
+    for i in range(12):
+        w.send(f"letter{i}", "pat@spf.example", user)
+    check(len(w.inbox(user, "letter11")) == 1, "the owner has no mail")
+    client = Imap(From(node, THIEF_ADDRESS), user)
+    client.select("INBOX", "EXAMINE")
+    client.do("FETCH 1:* FLAGS")
+    client.do("FETCH 2:4,9,12 BODY.PEEK[]")
+    client.logout()
+    wait_for(lambda: messages_read(w, user), 30, "the record stays on its node")
+    return {f"<letter{i}@submit>" for i in (1, 2, 3, 8, 11)}
+
+
+def messages_read(w, user):
+    return {row["message_id"] for row in ask(w, "user", "access", "messages", user, "--client", THIEF_ADDRESS)["messages"]}
+
+
 def theft(t, w, hooks):
     """The thief's mail is on all nodes, and under way, when the leader dies. The newsletter has another host, which does not stall."""
     thief, colleague = w.customer("firm.example", "victim", "colleague")
@@ -130,12 +159,17 @@ def theft(t, w, hooks):
     leader = w.cluster.leader()
     survivors = [node for node in w.cluster.nodes if node is not leader]
     w.through(survivors[0])
+    neighbors, read = bystanders(w), mailbox_copied(w, leader, thief)
     w.remote.behaviour.stalls = True
     w.submit(thief, victims[:1500], each=500, nodes=w.cluster.nodes)
     w.submit(thief, victims[1500:], each=25, nodes=w.cluster.nodes)
     w.submit(editor, readers, each=500, nodes=survivors)
     leader.kill()
     w.remote.behaviour.stalls = False
+    ordinary = addresses("ok", len(neighbors), first=4000)
+    for i, user in enumerate(neighbors):
+        w.submit(user, [ordinary[i]], nodes=[survivors[i % 2]])
+    w.wait_delivered(ordinary)  # at the first attempt, because the next would follow after an hour
     w.wait_stopped(thief)
     w.still_sends(colleague)
     w.wait_delivered(readers)
@@ -149,6 +183,9 @@ def theft(t, w, hooks):
     everybody_is_told(w, hooks, thief)
     wait_for(lambda: w.node.readyz("/status.json").count('"sender-stopped"') == 2, 30, "the status page does not show both stops")
     check("firm.example" not in w.node.readyz("/status.json"), "the page without a password names the user")
+    check(messages_read(w, thief) == read, f"the thief read {read}, and the record has {messages_read(w, thief)}")
+    ranking = ask(w, "queue", "senders", "--sort", "failures", "firm.example")["senders"]
+    check([row["name"] for row in ranking[:2]] == ["firm.example", thief], f"the ranking: {ranking}")
     leader.start()
     return thief, victims, attempted
 

@@ -22,6 +22,16 @@ def subscribers(name, count, run=1, domain=FAR, kind="ok"):
     return [f"{'gone' if i % (10 * run) < run else kind}.{name}{i}@{domain}" for i in range(count)]
 
 
+class From:
+    """A node as a client at another address reaches it."""
+
+    def __init__(self, node, address):
+        self.node, self.cluster, self.address = node, node.cluster, address
+
+    def connect(self, service, timeout=60):
+        return self.node.connect(service, timeout, self.address)
+
+
 class Hosting(World):
     """FAR and OTHER are two remote hosts, `remote` and `other`. Nothing listens for DOWN."""
 
