@@ -144,7 +144,8 @@ STEPS_OF = {
     "node/transfer/offline/": "convert identifiers recover-guards restore-fence skip-entry",
     "node/transfer/offline/join": "+package joining",
     "node/transfer/offline/recover": "identifiers recover-guards site-runbooks",
-    "node/transport/outbound/": "conversion dependencies domain-move-queue mail-auth mail-secure pair-equal pair-mail pools-upgrade queue-* smarthosts "
+    "node/transport/outbound/": "conversion dependencies domain-move-queue mail-auth mail-secure pair-equal pair-mail queue-* smarthosts "
+                                "pools-upgrade "
                                 "stolen-sender",
     "node/transport/relay/": "pair-mail pair-proxy relay",
     "node/core/runtime/": "fair unfinished",

@@ -71,7 +71,7 @@ static void pools_count(struct preview *p, struct slice value)
 {
     struct pool_change c = {p, pools_load(p->view), pools_parse(SLICE_LITERAL(""), value, SLICE_LITERAL(""))};
     if (c.before && c.after)
-        pool_assignments_each(p->view, SLICE_LITERAL(""), pool_sender_visit, &c);
+        pool_assignments_each(p->view, c.after, SLICE_LITERAL(""), pool_sender_visit, &c);
     routes_free(&c.before);
     routes_free(&c.after);
 }

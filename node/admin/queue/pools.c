@@ -30,14 +30,10 @@ static void sender_add(void *rows, struct slice sender, struct slice pool)
 
 static json_t *senders_read(const struct admin_call *, struct store_view *v)
 {
-    const struct route_pool_line *line;
     struct routes *r = pools_load(v);
     json_t *rows = json_array();
-    for (unsigned i = 0; r && (line = route_pool_line(r, i)); i++)
-        if (!line->is_address)
-            sender_add(rows, slice_str(line->key + (line->key[0] == '@')), slice_str(line->pool));
+    pool_assignments_each(v, r, SLICE_LITERAL(""), sender_add, rows);
     routes_free(&r);
-    pool_assignments_each(v, SLICE_LITERAL(""), sender_add, rows);
     return json_pack("{s:o}", "senders", rows);
 }
 

@@ -203,10 +203,16 @@ static bool domain_visit(void *walk, const struct store_domain *d)
            owner_visit(walk, owner_domain(d->name), d->name);
 }
 
-void pool_assignments_each(struct store_view *v, struct slice domain, pool_visitor *each, void *arg)
+void pool_assignments_each(struct store_view *v, const struct routes *r, struct slice domain, pool_visitor *each,
+                           void *arg)
 {
+    const struct route_pool_line *line;
     struct walk w = {v, domain, each, arg};
     struct buf start = {};
+    for (unsigned i = 0; r && (line = route_pool_line(r, i)); i++)
+        if (!line->is_address &&
+            (domain.n == 0 || slice_eq(store_domain_primary(v, domain_part(slice_str(line->key))), domain)))
+            each(arg, slice_str(line->key + (line->key[0] == '@')), slice_str(line->pool));
     if (domain.n > 0) {
         buf_printf(&start, "@%.*s", (int)domain.n, (const char *)domain.p);
         owner_visit(&w, owner_domain(domain), domain);
@@ -225,12 +231,8 @@ static void name_add(void *names, struct slice, struct slice pool)
 
 json_t *pools_of_domain(struct store_view *v, const struct routes *r, struct slice domain)
 {
-    const struct route_pool_line *line;
     json_t *names = json_object();
     if (route_pool_line(r, 0))
-        pool_assignments_each(v, domain, name_add, names);
-    for (unsigned i = 0; (line = route_pool_line(r, i)); i++)
-        if (strchr(line->key, '@') && slice_eq(store_domain_primary(v, domain_part(slice_str(line->key))), domain))
-            name_add(names, NONE, slice_str(line->pool));
+        pool_assignments_each(v, r, domain, name_add, names);
     return names;
 }

@@ -38,9 +38,10 @@ bool pool_old_line_owner(struct store_view *v, const struct routes *r, struct ar
 struct slice pool_of_sender(struct store_view *v, const struct routes *r, struct arena *a, struct slice sender,
                             uint64_t account);
 
-/* Visits the assignments of a primary domain (empty: of all), its users and its aliases. It reads all of those. */
+/* Visits the assignments of a primary domain (empty: all of them), its users and its aliases. It reads all of those. */
 typedef void pool_visitor(void *arg, struct slice sender, struct slice pool);
-void pool_assignments_each(struct store_view *v, struct slice domain, pool_visitor *each, void *arg);
+void pool_assignments_each(struct store_view *v, const struct routes *r, struct slice domain, pool_visitor *each,
+                           void *arg);
 /* The pools of those assignments, as the keys of a new object. */
 json_t *pools_of_domain(struct store_view *v, const struct routes *r, struct slice domain);
 

@@ -221,11 +221,10 @@ static void pools_compare(struct store_view *v, json_t *used, json_t *findings)
 {
     static const struct finding_type missing = {
         "default", FINDING_LOSS, "the target has no pool of this name, so the outbound mail of its senders will wait"};
-    const char *name;
-    json_t *unused;
     struct routes *routes = pools_load(v);
-    json_object_foreach(used, name, unused) if (!routes || !route_pool_exists(routes, slice_str(name)))
-        finding_add(findings, missing, slice_str(setting_name(SETTING_QUEUE_POOLS)), slice_str(name));
+    JSON_EACH_MEMBER(name, unused, used)
+        if (!routes || !route_pool_exists(routes, slice_str(name)))
+            finding_add(findings, missing, slice_str(setting_name(SETTING_QUEUE_POOLS)), slice_str(name));
     routes_free(&routes);
 }
 

@@ -105,6 +105,18 @@ class Scenario:
         self.refused("needs --accept-losses: default (queue.routes, bank.example)")
         self.a.ctl("settings", "set", "queue.routes", "")
 
+    def missing_pool_is_a_loss(self):
+        self.a.ctl("settings", "set", "queue.pools", "127.0.1.1 pool=own; 127.0.1.2 pool=unused")
+        self.a.ctl("pool", "assign", self.user, "own")
+        check(self.findings("default") == {("loss", "queue.pools", "own")}, self.findings("default"))
+        self.b.ctl("settings", "set", "queue.pools", "127.0.2.1 pool=own")
+        check(not self.findings("default"), self.findings("default"))
+
+    def pool_has_moved(self):
+        for node, senders in (self.a, []), (self.b, [{"sender": self.user, "pool": "own"}]):
+            wait_for(lambda node=node, senders=senders: json.loads(node.ctl("pool", "senders", "--json").stdout)["senders"] == senders,
+                     60, "the assignment does not move with the domain")
+
     def target_lacks_space(self):
         disk = os.statvfs(self.b.data)
         self.restart(self.b, lambda: self.b.configure("store", disk_reserve_mb=disk.f_blocks * disk.f_frsize >> 20))
@@ -172,6 +184,6 @@ def run(t):
     with s3_memory.endpoint() as url:
         s = Scenario(t, url)
         for step in (s.bad_requests, s.settings_are_compared, s.weaker_tls_is_a_loss, s.target_lacks_space, s.rate_restarts_and_cancel,
-                     s.cold_bodies_are_lost_and_found, s.new_tie_needs_consent, s.switch):
+                     s.cold_bodies_are_lost_and_found, s.new_tie_needs_consent, s.missing_pool_is_a_loss, s.switch, s.pool_has_moved):
             step()
             t.say(step.__name__.replace("_", " "))

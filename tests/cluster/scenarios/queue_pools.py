@@ -27,6 +27,7 @@ def define(w):
 def refusals(w):
     for words, like in ((("settings", "add", "queue.sources", "@firm.example", ABSENT), f"queue.pools {ABSENT} pool="),
                         (("settings", "set", "queue.sources", f"@firm.example {ABSENT}"), "pool assign firm.example"),
+                        (("settings", "set", "queue.rate=5", f"queue.sources=@firm.example {ABSENT}"), "pool assign"),
                         (("settings", "add", "queue.pools", "@firm.example", "pool=firm"), "pool assign"),
                         (("settings", "add", "queue.pools", "bounces", "pool=typo"), "typo has no address"),
                         (("pool", "assign", "firm.example", "typo"), "no such pool"),

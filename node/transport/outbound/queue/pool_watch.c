@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/core/settings/pools.h"
 #include "node/transport/outbound/queue/queue.h"
 #include "replication/condition.h"
@@ -92,16 +93,15 @@ static json_t *pools_collect(const struct pool_watch *w, const struct routes *r)
 /* One condition for all pools that exactly so many nodes can use. */
 static void pools_report(json_t *pools, size_t nodes, enum condition_code code, struct conditions *out)
 {
-    const char *name, *key;
-    json_t *pool, *unused;
     struct buf text = {};
-    json_object_foreach(pools, name, pool)
-    {
+    JSON_EACH_MEMBER(name, pool, pools) {
         if (json_object_size(json_object_get(pool, "nodes")) != nodes)
             continue;
-        buf_printf(&text, "%spool %s:", buf_len(&text) ? "; " : "", name);
-        json_object_foreach(json_object_get(pool, "addresses"), key, unused) buf_printf(&text, " %s", key);
-        json_object_foreach(json_object_get(pool, "nodes"), key, unused) buf_printf(&text, ", only on %s", key);
+        buf_printf(&text, "%sthe pool %s with", buf_len(&text) ? "; " : "", name);
+        JSON_EACH_MEMBER(key, unused, json_object_get(pool, "addresses"))
+            buf_printf(&text, " %s", key);
+        const char *node = json_object_iter_key(json_object_iter(json_object_get(pool, "nodes")));
+        buf_printf(&text, " is usable %s%s", node ? "only on " : "on no node", node ? node : "");
     }
     if (buf_len(&text) > 0)
         condition_add_for(out, code, "cluster", "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
@@ -117,13 +117,13 @@ static bool member_count(void *count, const struct store_member *m)
 /* Before the upgrade is finalized, a silent node may run 0.8.0 and have any address. */
 static void pools_judge(struct pool_watch *w, struct background_job *job, struct store_view *v, const struct routes *r)
 {
-    const char *name;
     unsigned members = 0;
     store_member_each(v, member_count, &members);
     const bool is_known = nodes_collect(w, v) == members || store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
-    json_t *pool, *pools = pools_collect(w, r);
-    json_object_foreach(pools, name, pool) if (json_object_size(json_object_get(pool, "nodes")) > 0)
-        queue_pool_serve(job->services->queue, slice_str(name));
+    json_t *pools = pools_collect(w, r);
+    JSON_EACH_MEMBER(name, pool, pools)
+        if (json_object_size(json_object_get(pool, "nodes")) > 0)
+            queue_pool_serve(job->services->queue, slice_str(name));
     if (job->now.is_leader && is_known && clock_steady_ms() - w->changed_ms > REPORT_MS) {
         pools_report(pools, 0, CONDITION_POOL_UNUSABLE, &job->conditions);
         if (members > 1)
@@ -135,7 +135,7 @@ static void pools_judge(struct pool_watch *w, struct background_job *job, struct
 [[nodiscard]] static int watch_run(struct background_job *job)
 {
     struct pool_watch *w = job->state;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_member self;
     const int rc = store_view_open(job->services->store, &v);
     if (rc)
@@ -151,15 +151,13 @@ static void pools_judge(struct pool_watch *w, struct background_job *job, struct
         pools_judge(w, job, v, r);
     }
     routes_free(&r);
-    store_view_close(&v);
     return 0;
 }
 
 json_t *pool_watch_nodes(const struct pool_watch *w, const char *address)
 {
-    const char *name;
-    json_t *unused, *names = json_array();
-    json_object_foreach(json_object_get(w->nodes, address), name, unused)
+    json_t *names = json_array();
+    JSON_EACH_MEMBER(name, unused, json_object_get(w->nodes, address))
         json_array_append_new(names, json_string(name));
     return names;
 }
