@@ -16,7 +16,7 @@
 #define OLD_SOURCES_SETTING "queue.sources"
 #define POOLS_NEED_FORMAT "pools cannot be changed until the upgrade is finalized; see: mailctl upgrade"
 
-setting_validator pools_setting_check;
+[[nodiscard]] int pools_setting_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e);
 
 struct slice pools_old_sources(struct store_view *v); /* empty: it is not stored */
 /* Appends `pools` and a line for each address of `sources` that it lacks. with_senders: also the lines "SENDER pool=NAME". */
