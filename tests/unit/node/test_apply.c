@@ -188,7 +188,7 @@ static void test_wrong(void **state)
          "file:1: a@x.org: unknown user field \"qouta\"; valid fields: quota, messages, "
          "state, retention, held, password, hash, aliases, proxy_addresses, blocked, name, shared_mailbox, room, "
          "protocols, networks, "
-         "app_passwords, app_password_policy, expire, sender_rules\n"},
+         "app_passwords, app_password_policy, expire, sending_limit, sender_rules, pool\n"},
         {"{\"user\": \"a@x.org\", \"quota\": -7}",
          "file:1: a@x.org: quota: expected a size such as \"10G\" or \"500M\", or 0 for no limit\n"},
         {"{\"alias\": \"a@x.org\"}", "file:1: a@x.org: \"targets\" is missing\n"},
