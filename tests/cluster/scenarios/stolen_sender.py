@@ -81,7 +81,8 @@ def not_submitted(w):
         outsider.send("", [framed], forged_bounce(framed, f"gone.forged{i}@{FAR}"))
     outsider.quit()
     failing = members + strangers + [f"gone.forward{i}@{FAR}" for i in range(len(strangers))]
-    wait_for(lambda: w.attempted(failing) == set(failing) and not w.queue(), 60, lambda: f"not tried: {set(failing) - w.attempted(failing)}")
+    wait_for(lambda: w.attempted(failing) == set(failing) and not w.queue(), 60,
+             lambda: f"not tried: {set(failing) - w.attempted(failing)}")
     for user in forwarder, away, poster, framed:
         w.still_sends(user)
     w.set("abuse.unknown_recipients", "50")
@@ -96,7 +97,8 @@ def forged_bounce(user, recipient):
 
 def everybody_is_told(w, hooks, user):
     domain = user.split("@")[1]
-    for reader, advice in (user, "ask\r\nyour administrator"), (f"admin@{domain}", f"user secure {user}"), (f"boss@{domain}", "user resume"):
+    readers = {user: "your administrator", f"admin@{domain}": f"user secure {user}", f"boss@{domain}": f"user resume {user}"}
+    for reader, advice in readers.items():
         wait_for(lambda: w.stop_notices(reader), 60, f"{reader} is not told", 0.2)
         notice = w.stop_notices(reader)[0]
         check(user in notice and "recipients do not exist" in notice and advice in notice, f"the notice for {reader}: {notice}")

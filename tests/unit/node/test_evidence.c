@@ -18,7 +18,7 @@ static struct buf record;
 static int64_t now_ms, since_ms;
 static char reason[EVIDENCE_REASON_SIZE];
 
-static int reset(void **)
+[[nodiscard]] static int reset(void **)
 {
     buf_close(&record);
     now_ms = START;
