@@ -158,7 +158,7 @@ def spf_is_shared(dns, node, domain, net):
     dns.records["other.example"] = [("A", "203.0.113.1")]
     full = " a:other.example" * 10 + " ~all"
     expect("v=spf1" + full, common, "wrong right", f"v=spf1 ip4:{net}1 ip4:{net}2 ip4:{net}3{full}")
-    node.ctl("pool", "assign", domain, "own")
+    node.ctl("pool", "assign", f"pooled@{domain}", "own")
     check(printed() == {domain: f"v=spf1 ip4:192.0.2.77 include:{shared} -all", shared: common}, printed())
     expect(own, common, "wrong right", printed()[domain])
     node.ctl("settings", "set", "queue.routes", "* host=[smarthost.example]")
