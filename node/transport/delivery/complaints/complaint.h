@@ -7,7 +7,7 @@
 #include "node/core/settings/settings.h"
 #include "node/transport/delivery/body_in.h"
 
-setting_validator complaint_reporters_check;
+[[nodiscard]] setting_validator complaint_reporters_check;
 
 /* Calls `done` once, at once for ordinary mail. The arguments must be valid until then. */
 void complaint_search(struct worker_backend *worker, const struct write *w, const struct body_ending *message,
