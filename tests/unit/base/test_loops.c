@@ -69,11 +69,16 @@ static void json_loops_skip_other_types(void **)
     assert_int_equal(n, 0);
 }
 
+static size_t next(size_t *at)
+{
+    return (*at)++;
+}
+
 static void taking_a_pointer_evaluates_it_once(void **)
 {
     const char *texts[] = {"a", "b"};
     size_t at = 0;
-    const char *taken = PTR_TAKE(texts[at++]);
+    const char *taken = PTR_TAKE(texts[next(&at)]);
     assert_string_equal(taken, "a");
     assert_null(texts[0]);
     assert_int_equal(at, 1);
