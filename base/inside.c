@@ -100,15 +100,19 @@ bool inside_private(const char *text)
 }
 
 /* The kernel sends to an address of its own from that same address. Nothing is sent; and no list of interfaces is asked for,
- * as that takes netlink, which deploy/maild.service forbids. */
-static bool sends_to_itself(const struct sockaddr *to, socklen_t n)
+ * as that takes netlink, which deploy/maild.service forbids.
+ * binds: a secondary IPv4 address is a source only if the socket is bound to it. With ip_nonlocal_bind, bind() takes any address,
+ * but connect() then fails. */
+static bool sends_to_itself(const struct sockaddr *to, socklen_t n, bool binds)
 {
     struct sockaddr_storage from = {0};
     socklen_t from_n = sizeof from;
     int fd = socket(to->sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
-    bool known = connect(fd, to, n) == 0 && getsockname(fd, (struct sockaddr *)&from, &from_n) == 0;
+    const struct sockaddr_in source = {.sin_family = AF_INET, .sin_addr = ((const struct sockaddr_in *)to)->sin_addr};
+    bool known = (!binds || bind(fd, (const struct sockaddr *)&source, sizeof source) == 0) &&
+                 connect(fd, to, n) == 0 && getsockname(fd, (struct sockaddr *)&from, &from_n) == 0;
     close(fd);
     const void *mine = &((const struct sockaddr_in6 *)&from)->sin6_addr,
                *its = &((const struct sockaddr_in6 *)to)->sin6_addr;
@@ -131,6 +135,8 @@ bool inside_machine(const char *text)
     struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(25)};
     memcpy(&four.sin_addr, a.b + 12, sizeof four.sin_addr);
     memcpy(&six.sin6_addr, a.b, sizeof six.sin6_addr);
-    return in_net(a.b, &mapped) ? sends_to_itself((const struct sockaddr *)&four, sizeof four)
-                                : sends_to_itself((const struct sockaddr *)&six, sizeof six);
+    const bool is_unicast = a.b[12] != 0 && a.b[12] < 224;
+    return in_net(a.b, &mapped)
+               ? sends_to_itself((const struct sockaddr *)&four, sizeof four, is_unicast && !inside_loopback(&a))
+               : sends_to_itself((const struct sockaddr *)&six, sizeof six, false);
 }

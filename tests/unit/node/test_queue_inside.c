@@ -8,6 +8,9 @@
 
 #include <cmocka.h>
 
+#include <sched.h>
+#include <stdlib.h>
+
 static void private_addresses(void **state)
 {
     (void)state;
@@ -82,12 +85,29 @@ static void machine(void **state)
     assert_false(inside_machine("localhost"));
 }
 
+/* The last test, because it moves the process into a network namespace. */
+static void secondary_address(void **state)
+{
+    (void)state;
+    if (unshare(CLONE_NEWNET) != 0)
+        skip();
+    assert_int_equal(
+        system("ip link set lo up && ip link add name lan up type bridge && ip address add 203.0.113.5/24 dev lan && "
+               "ip address add 203.0.113.6/24 dev lan && echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind"),
+        0);
+    assert_true(inside_machine("203.0.113.5"));
+    assert_true(inside_machine("203.0.113.6"));
+    assert_false(inside_machine("203.0.113.7"));
+    assert_false(inside_machine("203.0.113.255"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(private_addresses),
         cmocka_unit_test(loopback),
         cmocka_unit_test(machine),
+        cmocka_unit_test(secondary_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
