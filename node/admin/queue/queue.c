@@ -281,9 +281,11 @@ static void control_start(struct admin_call *c)
     struct queue_scan *s = queue_scan_new(c, control_found);
     if (!s)
         return;
-    /* Releasing mail that was held for another reason must not forward junk along with it. */
-    s->filter.without_quarantined = action_of(c->request.verb->name) == MERLION__QUEUE_CONTROL__ACTION__RELEASE &&
-                                    s->filter.id_n == 0 && !s->filter.only_quarantined;
+    /* Releasing mail that was held for another reason must not forward junk along with it, nor what an earlier owner of the
+     * sender's address has left on hold. */
+    s->filter.without_barred =
+        action_of(c->request.verb->name) == MERLION__QUEUE_CONTROL__ACTION__RELEASE && s->filter.id_n == 0;
+    s->filter.without_quarantined = s->filter.without_barred && !s->filter.only_quarantined;
     s->spares_held = action_of(c->request.verb->name) == MERLION__QUEUE_CONTROL__ACTION__CANCEL;
     queue_scan_start(s);
 }
@@ -495,7 +497,7 @@ ADMIN_OPERATION(queue_release, 1220, queue_control,
     .summary = "Release queued messages from hold",
     .about = "They are retried at their next scheduled time; `mailctl queue retry` retries them immediately. Select "
              "messages by queue ID, with the filters, or with --all. Quarantined messages are released only by their "
-             "ID or with --quarantined.",
+             "ID or with --quarantined. For a user's address, --sender leaves out what another, locked or removed user has sent from it.",
     .manual = "guide/outbound-queue.md",
     .examples = "mailctl queue release 1042\nmailctl queue release --quarantined --sender list@example.com\nmailctl queue release --all\n",
     .args = QUEUE_CHOICE,

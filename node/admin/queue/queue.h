@@ -15,6 +15,7 @@ struct queue_filter {
     uint64_t user;           /* whose address the sender is, whatever he wrote as; 0: nobody here */
     int64_t received_before; /* INT64_MAX: any */
     bool only_quarantined, without_quarantined;
+    bool without_barred; /* with `user`: not the mail of another account that is locked or removed */
     const uint64_t *ids;
     size_t id_n;
 };

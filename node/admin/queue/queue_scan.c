@@ -269,6 +269,10 @@ static bool item_see(void *arg, const struct store_queue_item *i)
     if (f->sender.n && !(f->user && i->account == f->user) &&
         !idn_is_same(i->sender, slice_eq(f->sender, SLICE_LITERAL("<>")) ? slice_make(NULL, 0) : f->sender))
         return false;
+    struct store_account other;
+    if (f->without_barred && f->user && i->account && i->account != f->user &&
+        (store_account_get(s->view, i->account, &other) || other.state != ACCOUNT_ACTIVE))
+        return false;
     if (!item_is_allowed(s, i))
         return false;
     s->item = *i;

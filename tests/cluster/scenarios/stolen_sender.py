@@ -198,6 +198,8 @@ def secured(w, thief, victims, attempted):
     fails(w, "is locked for more than sending", "user", "resume", thief)
     w.ctl("user", "unlock", thief)
     w.wait_held(thief)
+    w.ctl("user", "remove", thief, "--yes")
+    check(ask(w, "user", "resume", w.user(thief))["messages"] == 0, "the address's next owner releases the thief's mail")
     check(w.attempted(victims) == attempted, "the thief's mail goes out")
 
 
