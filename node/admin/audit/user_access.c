@@ -8,6 +8,7 @@
 #include "node/admin/steps.h"
 #include "node/identity/access/access.h"
 #include "node/identity/auth/networks.h"
+#include "node/identity/auth/access_record.h"
 #include "protocol/admin/result.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
@@ -206,13 +207,17 @@ static bool arguments_read(struct admin_call *c, struct listing *l, struct buf *
 {
     const char *client = admin_arg_string(&c->request, "client");
     struct slice after = slice_str(admin_arg_string(&c->request, "after"));
-    if (client && !networks_parse(slice_str(client), networks))
+    l->query.credential = slice_str(admin_arg_string(&c->request, "credential"));
+    if (l->query.credential.n && !access_credential_is_known(l->query.credential))
+        admin_fail(c, ERR_INVALID,
+                   "the kinds are password, directory-password, app-password, oauth, web-login, token, link and local",
+                   "no such kind of credential: %s", arg(c, "credential"));
+    else if (client && !networks_parse(slice_str(client), networks))
         admin_fail(c, ERR_INVALID, nullptr, "not an IP address or a network: %s", client);
     else if (after.n && (slice_u64(slice_word(&after), INT64_MAX, &l->after[0]) ||
                          slice_u64(slice_word(&after), UINT64_MAX, &l->after[1])))
         admin_fail(c, ERR_INVALID, nullptr, "\"after\" is not from the previous page");
     l->query.networks = buf_slice(networks);
-    l->query.credential = slice_str(admin_arg_string(&c->request, "credential"));
     return !c->has_ended && admin_times(c, &l->query.since_ms, &l->query.until_ms);
 }
 
@@ -288,7 +293,7 @@ ADMIN_OPERATION(user_access_messages, 656, user_access,
                 "mailctl user access messages ann@example.org --credential app-password:phone --csv\n",
     .args = {ACCESS_ARGS, {"csv", ADMIN_BOOL, .help = "write all fields as CSV; for mailctl only"}},
     .rows = "messages",
-    .columns = {{"time_ms", "TIME", ADMIN_MOMENT}, {"client", "CLIENT", ADMIN_TEXT}, {"given", "GIVEN", ADMIN_TEXT},
+    .columns = {{"time_ms", "TIME", ADMIN_MOMENT}, {"user", "USER", ADMIN_TEXT}, {"client", "CLIENT", ADMIN_TEXT}, {"given", "GIVEN", ADMIN_TEXT},
                 {"owner", "OWNER", ADMIN_TEXT}, {"mailbox", "MAILBOX", ADMIN_TEXT}, {"uid", "UID", ADMIN_NUMBER},
                 {"from", "FROM", ADMIN_TEXT}, {"subject", "SUBJECT", ADMIN_TEXT}},
     .destroys = NOTHING,

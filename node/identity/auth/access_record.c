@@ -19,6 +19,15 @@ static const char *const kinds[] = {[CREDENTIAL_LOCAL_PASSWORD] = "password",
                                     [CREDENTIAL_LINK] = "link",
                                     [CREDENTIAL_API_TOKEN] = "token"};
 
+bool access_credential_is_known(struct slice text)
+{
+    const struct slice kind = slice_first(text, slice_find(text, ':'));
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (kinds[i] && slice_ieq(kind, slice_str(kinds[i])))
+            return true;
+    return slice_ieq(kind, SLICE_LITERAL("local"));
+}
+
 /* The name of an app password is recorded, because a thief may remove it. */
 static void credential_note(struct store_view *v, const struct access_event *e, struct note *n)
 {

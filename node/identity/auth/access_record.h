@@ -8,6 +8,8 @@
 
 struct session;
 
+/* Is it KIND or KIND:NAME, with a kind that records can have? */
+bool access_credential_is_known(struct slice text);
 /* Sets who acts. protocol: a static string. */
 void access_event_by(struct access_event *e, const struct credential *c, const char *protocol, const char *client);
 /* Records an event in which that is set. */

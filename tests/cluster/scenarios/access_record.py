@@ -62,6 +62,7 @@ def by_imap(a, b):
     check("user access" in str(trace(a, "<1@far.example>")[0]["notes"]), "the trace suggests that nobody has read the message")
     check(not sessions(a, "--until", "1h"), "--until is ignored")
     fails(a, "not an IP address", "user", "access", ANN, "--client", "thief")
+    fails(a, "no such kind of credential", "user", "access", "messages", ANN, "--credential", "pasword")
 
 
 def by_other_protocols(t, a, b):
