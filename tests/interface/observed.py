@@ -527,7 +527,9 @@ def certificates(s, node):
 def renames(s):
     s.ctl("domain add old.example")
     s.ctl("user add cy@old.example --password-stdin", text=PASSWORD)
-    s.ctl("settings set queue.pools -", text="127.0.0.1 pool=own")
+    s.ctl("settings set relay.senders cy@old.example")  # which a rename leaves, and reports
+    if s.has("setting queue.pools"):
+        s.ctl("settings set queue.pools -", text="127.0.0.1 pool=own")
     s.ctl("pool assign cy@old.example own")
     s.ctl("pool list", until=lambda data: data["addresses"][0]["usable_on"])
     s.ctl("pool senders")

@@ -118,6 +118,8 @@ static int entries_change(struct edit *e, json_t *entries, const json_t *given)
         else if (!entries_drop(entries, entry))
             return err_set(&e->why, ERR_NOTFOUND, "%s has no such entry: %.*s", e->known->name, (int)first.n,
                            (const char *)first.p);
+        while (!e->adds && e->list->shape == LINES && entry.n > 0) /* further words may name other lines */
+            entries_drop(entries, slice_word(&entry));
     }
     if (json_array_size(entries) == 0 && !e->list->emptied)
         return err_set(&e->why, ERR_INVALID, "%s needs at least one entry; setting it to \"\" restores its default",
@@ -223,11 +225,12 @@ static void edit_begin(struct admin_call *c)
         admin_synced(c, edit_now);
 }
 
-/* As for `settings set` with the entries that stay. Their passwords remain encrypted. */
-static void removal_count(struct preview *p)
+/* As for `settings set` with the resulting entries. Their passwords remain encrypted. */
+static void edit_count(struct preview *p)
 {
     int rc;
-    struct edit e = {.known = setting_find(admin_arg_string(p->request, "name"))};
+    struct edit e = {.known = setting_find(admin_arg_string(p->request, "name")),
+                     .adds = strcmp(p->request->verb->name, "settings add") == 0};
     e.list = list_find(e.known);
     if (!e.list)
         return;
@@ -239,7 +242,7 @@ static void removal_count(struct preview *p)
     json_decref(given);
     buf_wipe(&e.after);
 }
-ADMIN_PREVIEW(setting_entries, removal_count)
+ADMIN_PREVIEW(setting_entries, edit_count)
 
 /* ---- declarations (node/admin/operation.h) ---- */
 // clang-format off
@@ -249,6 +252,7 @@ ADMIN_PREVIEW(setting_entries, removal_count)
 
 ADMIN_OPERATION(settings_add, 1142, edit_begin,
     .name = "settings add",
+    .preview = PREVIEW(setting_entries),
     .summary = "Add entries to a setting that is a list",
     .about = "Keeps the other entries, also those that someone else adds at the same time. An unset setting starts from "
              "its default. An entry with the same first word is replaced.\n\n"

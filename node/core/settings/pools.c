@@ -10,9 +10,6 @@
 #include "store/domains.h"
 #include "store/safe_defaults.h"
 
-#include <arpa/inet.h>
-#include <unistd.h>
-
 #define NONE SLICE_LITERAL("")
 
 /* ---- the table ---- */
@@ -27,6 +24,8 @@ int pools_setting_check(struct store_view *v, const char *name, struct slice val
     for (unsigned i = 0; rc == 0 && (line = route_pool_line(r, i)); i++) {
         if (strchr(line->key, '@'))
             rc = err_set(e, ERR_INVALID, "%s: %s: assign a sender with mailctl pool assign", name, line->key);
+        else if (strcmp(line->key, "0.0.0.0") == 0 || strcmp(line->key, "::") == 0)
+            rc = err_set(e, ERR_INVALID, "%s: %s: expected an address of a node, not a wildcard", name, line->key);
         else if (!line->is_address && !route_pool_exists(r, slice_str(line->pool)))
             rc = err_set(e, ERR_INVALID, "%s: %s: the pool %s has no address", name, line->key, line->pool);
     }
@@ -81,24 +80,10 @@ struct routes *pools_load(struct store_view *v)
                        pools_old_sources(v));
 }
 
-/* inside_machine misses the secondary IPv4 addresses of a subnet. With ip_nonlocal_bind, bind() takes any address, but connect() does
- * not. Nothing is sent. */
-static bool machine_has(const char *address)
-{
-    struct sockaddr_in a = {.sin_family = AF_INET};
-    if (inet_pton(AF_INET, address, &a.sin_addr) != 1)
-        return inside_machine(address);
-    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    const bool has =
-        fd >= 0 && bind(fd, (struct sockaddr *)&a, sizeof a) == 0 && connect(fd, (struct sockaddr *)&a, sizeof a) == 0;
-    if (fd >= 0)
-        close(fd);
-    return has;
-}
-
 bool pool_address_is_here(const struct route_pool_line *line, struct slice node)
 {
-    return line->is_address && (!line->node || slice_eq(slice_str(line->node), node)) && machine_has(line->key);
+    return line->is_address && (!line->node || slice_ieq(slice_str(line->node), node)) &&
+           (slice_istarts(slice_str(line->key), SLICE_LITERAL("127.")) || inside_machine(line->key));
 }
 
 /* ---- senders ---- */

@@ -86,7 +86,8 @@ def dns_follows(w):
     check("127.0.1.2 (out2.firm.test)" in found["what"] and "ip4:198.51.100.7" in found["write"], found)
     found = findings("PTR")
     check(found["127.0.1.1"]["state"] == "right" and "out7.firm.test" in found["198.51.100.7"]["what"], found)
-    w.ctl("settings", "remove", "queue.pools", "198.51.100.7; forwards; bounces")
+    w.ctl("settings", "remove", "queue.pools", "198.51.100.7;", "forwards", "bounces")
+    check("bounces" not in w.ctl("settings", "get", "queue.pools").stdout, "a line that was named stays")
 
 
 def follows_owner(w):
@@ -107,6 +108,8 @@ def unusable(w):
     w.expect({"boss@renamed.example": FIRM})
     wait_for(lambda: ABSENT in problems(w.node).get("pool-unusable", ""), 30, lambda: f"not reported: {problems(w.node)}")
     check("pool-on-one-node" not in problems(w.node), problems(w.node))
+    check("other.example" in w.ctl("settings", "add", "queue.pools", ABSENT, "pool=firm", "--preview").stdout, "no warning of an empty pool")
+    check("wildcard" in w.ctl("settings", "add", "queue.pools", "0.0.0.0", "pool=absent", ok=False).stderr, "a wildcard is accepted")
     w.ctl("settings", "remove", "queue.pools", ABSENT, "--yes")
     wait_for(lambda: "absent" in problems(w.node).get("pool-undefined", ""), 60, lambda: f"not reported: {problems(w.node)}")
     check("the pool absent" in w.queue()[0]["reply"] and not w.sent("waits"), w.queue())

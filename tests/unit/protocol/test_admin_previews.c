@@ -33,7 +33,6 @@ static const char *const harmless[] = {
     "queue flush", "queue hold", "queue release", "queue retry",
     "sender allow", "sender block", "sender remove", "sender trust",
     "session kick", "user web-login remove", /* the user can log in again */
-    "settings add", /* no setting that is a list warns of more entries */
     "share add", "room add", "room set", "calendar share", "calendar unshare",
     "calendar link add", "calendar link remove",
     "sieve activate", "sieve deactivate", "sieve delete", "user forward", "user vacation",
