@@ -203,7 +203,7 @@ static bool passwords_flush(FILE *to)
 static void passwords_receive(struct connection *c, const json_t *passwords)
 {
     struct talk *t = container_of(c, struct talk, c);
-    struct buf text = {0};
+    AUTO_SECRET text = {};
 
     if (t->passwords_seen || json_array_size(passwords) == 0)
         return;
@@ -224,7 +224,6 @@ static void passwords_receive(struct connection *c, const json_t *passwords)
         buf_append_byte(&text, '\n');
         ctl_print_escaped(to, buf_slice(&text));
     }
-    buf_wipe(&text);
 }
 
 /* Whoever reads them from a pipe has them before anybody is made, too. */
@@ -435,7 +434,7 @@ static enum ctl_exit talk_end(struct talk *t)
 enum ctl_exit apply_file(const struct options *o)
 {
     struct talk t;
-    struct buf text = {0};
+    AUTO_SECRET text = {};
 
     bool good = talk_begin(&t, o) && file_read(&t, &text);
     do
@@ -443,7 +442,6 @@ enum ctl_exit apply_file(const struct options *o)
     while (good && invalid_lines_drop(&t, &text));
     if (t.code == CTL_OK)
         t.code = planned(&t);
-    buf_wipe(&text);
     return talk_end(&t);
 }
 

@@ -26,18 +26,15 @@ static enum ctl_exit pages_write(const struct options *o, struct connection *c, 
     struct err_detail detail;
     bool csv = slice_eq(json_get_slice(args, "format"), SLICE_LITERAL("csv"));
     for (bool first = true, more = true; more; first = false) {
-        struct admin_answer answer = {0};
+        AUTO(admin_answer) answer = {};
         int rc = connection_ask(c, o->verb->name, args, &answer, &detail);
         enum ctl_exit code = ctl_answer_check(o, rc, &detail, &answer);
-        if (code != CTL_OK) {
-            admin_answer_close(&answer);
+        if (code != CTL_OK)
             return code;
-        }
         if (first && csv)
             csv_head_print(columns);
         page_write(json_object_get(answer.data, "records"), csv);
         more = json_object_set(args, "after", json_object_get(answer.data, "after")) == 0;
-        admin_answer_close(&answer);
         if (fflush(stdout) != 0 || ferror(stdout)) {
             err_set(&detail, ERR_IO, "cannot write the audit log: %s", strerror(errno));
             return ctl_fail(o, ERR_IO, detail.text, NULL);
@@ -48,14 +45,9 @@ static enum ctl_exit pages_write(const struct options *o, struct connection *c, 
 
 enum ctl_exit ctl_audit_dump(const struct options *o)
 {
-    struct connection c;
+    AUTO(connection) c;
     struct err_detail detail;
     int rc = connection_open(&c, o, o->timeout_s, &detail);
-    if (rc)
-        return ctl_fail(o, rc, detail.text, NULL);
-    json_t *args = json_copy(o->args);
-    enum ctl_exit code = pages_write(o, &c, args);
-    json_decref(args);
-    connection_close(&c);
-    return code;
+    json_auto_t *args = json_copy(o->args);
+    return rc ? ctl_fail(o, rc, detail.text, NULL) : pages_write(o, &c, args);
 }

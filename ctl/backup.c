@@ -28,29 +28,26 @@ static enum ctl_exit step(const struct options *o, const char *verb, json_t *arg
 
 static enum ctl_exit setting_set(const struct options *o, const char *arg, const char *name, json_t *notes)
 {
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     if (!json_object_get(o->args, arg))
         return CTL_OK;
     json_t *args = json_pack("{s:s, s:o}", "name", name, "value", json_sprintf("%lld", json_get_int(o->args, arg)));
     const enum ctl_exit code = step(o, "settings set", args, &a);
     json_array_extend(notes, json_object_get(a.data, "notes"));
-    admin_answer_close(&a);
     return code;
 }
 
 /* A node of 0.8.0 has recorded the export already, and its answer lacks "saved". */
 static int key_confirm(const struct options *o, const json_t *export, struct err_detail *e)
 {
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     struct err_detail why;
     if (!json_is_false(json_object_get(export, "saved")))
         return 0;
-    json_t *args = json_pack("{s:s}", "key", json_get_text(export, "key"));
+    json_auto_t *args = json_pack("{s:s}", "key", json_get_text(export, "key"));
     int rc = connection_ask_once(o, o->timeout_s, "storage key confirm", args, &a, &why);
     if (rc == 0 && a.kind != ADMIN_OK)
         rc = err_set(&why, a.code, "%s", a.text);
-    json_decref(args);
-    admin_answer_close(&a);
     return rc ? err_set(e, rc, "the keys are written, but do not count as saved: %s", why.text) : 0;
 }
 
@@ -94,10 +91,9 @@ static enum ctl_exit keys_print(const struct options *o, const json_t *export)
 
 enum ctl_exit key_export_run(const struct options *o)
 {
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     enum ctl_exit code = step(o, "storage key export", NULL, &a);
     code = code ? code : keys_print(o, a.data);
-    admin_answer_close(&a);
     return code;
 }
 
@@ -128,7 +124,7 @@ static int key_save(const struct options *o, const char *path, bool is_trial, st
         return err_set(e, errno == EEXIST ? ERR_EXISTS : ERR_IO,
                        "%s: %s. Give --key-to a new file, or omit it if the keys are saved%s", path, strerror(errno),
                        json_get_string(o->args, "folder") ? " (--encrypt then encrypts an unencrypted directory)" : "");
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     int rc = 0;
     if (is_inside(path, json_get_string(o->args, "folder")))
         rc = err_set(e, ERR_INVALID, "%s: the keys must not be stored inside the backup that they protect", path);
@@ -139,7 +135,6 @@ static int key_save(const struct options *o, const char *path, bool is_trial, st
         unlink(path);
     else
         rc = key_confirm(o, a.data, e);
-    admin_answer_close(&a);
     return rc;
 }
 
@@ -167,11 +162,11 @@ static enum ctl_exit bucket_key_save(const struct options *o, const char *path, 
 /* Input is checked before the first change. The key file comes last, so that the command can be repeated after a failure. */
 enum ctl_exit backup_set_run(const struct options *o)
 {
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     const char *path = json_get_string(o->args, "key_to");
     if (json_get_int(o->args, "every") > 1440 || json_get_int(o->args, "drill_every") > 365)
         return ctl_fail(o, ERR_INVALID, "--every can be at most 24h, and --drill-every at most 365d", NULL);
-    json_t *bucket = json_copy(o->args);
+    json_auto_t *bucket = json_copy(o->args);
     json_object_del(bucket, "every");
     json_object_del(bucket, "drill_every");
     json_object_del(bucket, "key_to");
@@ -183,7 +178,5 @@ enum ctl_exit backup_set_run(const struct options *o)
     code = code || !path ? code : bucket_key_save(o, path, false, notes);
     if (code == CTL_OK)
         ctl_data_print(o, a.data);
-    json_decref(bucket);
-    admin_answer_close(&a);
     return code;
 }

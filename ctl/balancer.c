@@ -468,9 +468,9 @@ static void node_resolve(json_t *node)
 
 enum ctl_exit balancer_config_run(const struct options *o)
 {
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     struct err_detail e;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     enum ctl_exit code = ctl_ask(o, o->verb->name, o->args, &a);
     if (code != CTL_OK)
         return code;
@@ -484,7 +484,5 @@ enum ctl_exit balancer_config_run(const struct options *o)
         code = ctl_fail(o, rc, e.text, "see FILES in merlion-setup(8)");
     else
         code = ctl_file_print(o, "config", buf_slice(&text));
-    buf_close(&text);
-    admin_answer_close(&a);
     return code;
 }

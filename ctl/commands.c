@@ -24,7 +24,7 @@
 static int setting_value_read(struct options *o, struct err_detail *detail)
 {
     const char *value = json_get_string(o->args, "value");
-    struct buf text = {0};
+    AUTO_SECRET text = {};
 
     if (!value || strcmp(value, "-") != 0 || strcmp(json_get_text(o->args, "name"), "recipient_delimiter") == 0)
         return 0;
@@ -36,19 +36,17 @@ static int setting_value_read(struct options *o, struct err_detail *detail)
         all.n--;
     if (rv == 0)
         json_object_set_new(o->args, "value", json_stringn((const char *)all.p, all.n));
-    buf_wipe(&text);
     return rv;
 }
 
 /* Adds a password that exists already to the arguments. */
 static int password_add(struct options *o, const char *prompt, struct err_detail *e)
 {
-    struct buf password = {0};
+    AUTO_SECRET password = {};
     int rv = secret_read(o->password_stdin, prompt, &password, e);
 
     if (rv == 0 && json_object_set_new(o->args, "password", json_string((const char *)buf_slice(&password).p)) != 0)
         rv = err_set(e, ERR_INVALID, "the password is not valid UTF-8");
-    buf_wipe(&password);
     return rv;
 }
 

@@ -28,7 +28,7 @@ static int connect_failed(const char *path, int error, struct err_detail *detail
 static int release_check(struct connection *c, struct err_detail *detail)
 {
     static _Atomic bool has_passed;
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     if (has_passed)
         return 0;
     (void)connection_send(c, SLICE_LITERAL("{\"verb\":\"node turn status\",\"args\":{\"release check\":true}}\n"));
@@ -40,7 +40,6 @@ static int release_check(struct connection *c, struct err_detail *detail)
             err_set(detail, ERR_PROTOCOL,
                     "maild runs a release before 0.8.0, which is too old for this mailctl: use that release's mailctl, "
                     "or upgrade with all nodes stopped (docs/runbooks/upgrade-and-rollback.md)");
-    admin_answer_close(&a);
     has_passed = rc == 0;
     if (rc)
         connection_close(c);
@@ -176,9 +175,7 @@ static int socket_ask(struct connection *c, const char *verb, json_t *args, stru
         err_set(detail, rv, "the arguments are too long");
     else if ((rv = connection_send(c, buf_slice(&line))) != 0)
         err_set(detail, rv, "maild closed the connection");
-    if (line.base)
-        mem_wipe(line.base, line.cap); /* it may hold a password */
-    buf_close(&line);
+    buf_wipe(&line); /* it may hold a password */
     return rv ? rv : connection_answer(c, answer_r, detail);
 }
 

@@ -82,16 +82,14 @@ static int ruleset_write(const json_t *node, struct buf *out, struct err_detail 
 
 enum ctl_exit firewall_run(const struct options *o)
 {
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     struct err_detail e;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     enum ctl_exit code = ctl_ask(o, o->verb->name, o->args, &a);
     if (code == CTL_OK) {
         const int rc = ruleset_write(a.data, &text, &e);
         code = rc ? ctl_fail(o, rc, e.text, "add the name to DNS or /etc/hosts")
                   : ctl_file_print(o, "rules", buf_slice(&text));
     }
-    buf_close(&text);
-    admin_answer_close(&a);
     return code;
 }

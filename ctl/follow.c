@@ -28,14 +28,15 @@ static bool is_same_run(const struct run_kind *kind, const json_t *a, const json
 /* Keeps *run up to date until it has ended. False: there has been no news of it for too long. */
 static bool follow(const struct options *o, const struct run_kind *kind, json_t **run)
 {
-    json_t *args = kind->selector ? json_pack("{s:I}", kind->selector, json_get_int(*run, kind->selector)) : nullptr;
+    json_auto_t *args =
+        kind->selector ? json_pack("{s:I}", kind->selector, json_get_int(*run, kind->selector)) : nullptr;
     const int64_t patience_ms = ((int64_t)o->timeout_s + kind->away_s) * 1000;
 
     for (int64_t heard_ms = clock_steady_ms();
          kind->exit(*run) == CTL_UNAVAILABLE && clock_steady_ms() - heard_ms <= patience_ms;) {
-        struct admin_answer a = {};
+        AUTO(admin_answer) a = {};
         struct err_detail ignored;
-        struct buf changes = {};
+        AUTO_BUF changes = {};
         usleep(POLL_US);
         if (connection_ask_once(o, o->timeout_s, kind->status_verb, args, &a, &ignored) == 0 && a.kind == ADMIN_OK &&
             is_same_run(kind, a.data, *run)) {
@@ -46,21 +47,18 @@ static bool follow(const struct options *o, const struct run_kind *kind, json_t 
             json_decref(*run);
             *run = json_incref(a.data);
         }
-        buf_close(&changes);
-        admin_answer_close(&a);
     }
-    json_decref(args);
     return kind->exit(*run) != CTL_UNAVAILABLE;
 }
 
 static enum ctl_exit start_and_follow(const struct options *o, const struct run_kind *kind)
 {
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     enum ctl_exit code = ctl_ask(o, o->verb->name, o->args, &a);
 
     if (code != CTL_OK)
         return code;
-    json_t *run = json_incref(a.data);
+    json_auto_t *run = json_incref(a.data);
     if (!o->json)
         (void)fputs(kind->started, stderr);
     if (follow(o, kind, &run)) {
@@ -69,8 +67,6 @@ static enum ctl_exit start_and_follow(const struct options *o, const struct run_
     } else {
         code = ctl_fail(o, ERR_TIMEOUT, kind->lost, kind->lost_hint);
     }
-    json_decref(run);
-    admin_answer_close(&a);
     return code;
 }
 

@@ -84,7 +84,7 @@ static enum writer_format format_of(const struct options *o)
 /* Takes the reference to args. */
 static int ask(struct exporter *x, const char *step, json_t *args, json_t **data_r)
 {
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     json_object_update(args, x->common);
     json_object_set_new(args, "step", json_string(step));
     int rc = connection_ask(&x->connection, x->options->verb->name, args, &a, &x->e);
@@ -95,7 +95,6 @@ static int ask(struct exporter *x, const char *step, json_t *args, json_t **data
         rc = err_set(&x->e, a.code, "%s", a.text);
     else if (data_r)
         *data_r = json_incref(a.data);
-    admin_answer_close(&a);
     return rc;
 }
 
@@ -109,11 +108,9 @@ static int page_take(struct exporter *x, const json_t *page)
     x->items += (json_int_t)interchange_write_page(&x->writer, page, &x->text);
     if (!is_last || x->writer.is_one_file)
         return 0;
-    json_t *path =
+    json_auto_t *path =
         json_sprintf("%s/%s%s", x->who->from, json_get_string(page, "file"), interchange_suffix(x->writer.format));
-    int rc = text_save(x, json_string_value(path));
-    json_decref(path);
-    return rc;
+    return text_save(x, json_string_value(path));
 }
 
 static int pages_take(struct exporter *x)
@@ -135,7 +132,7 @@ static int pages_take(struct exporter *x)
 
 static int user_export(struct exporter *x)
 {
-    json_t *start = NULL;
+    json_auto_t *start = NULL;
     int rc = connection_open(&x->connection, x->options, x->options->timeout_s, &x->e);
     x->common = json_pack("{s:s, s:s, s:O*}", "user", x->who->account, "to", x->who->from, "deleted",
                           json_object_get(x->options->args, "deleted"));
@@ -148,7 +145,6 @@ static int user_export(struct exporter *x)
                   NULL); /* for the audit log */
         x->e = why;
     }
-    json_decref(start);
     json_decref(x->common);
     connection_close(&x->connection);
     arena_close(&x->arena);
@@ -176,8 +172,8 @@ static int users_take(const struct options *o, struct accounts *a, struct err_de
 
 int groupware_export_run(const struct options *o, json_t **data_r, struct err_detail *e)
 {
-    struct accounts users = {0};
-    json_t *rows = json_array(), *notes = json_array();
+    AUTO(accounts) users = {};
+    json_auto_t *rows = json_array(), *notes = json_array();
     const bool shows_progress = !o->json && isatty(STDERR_FILENO);
     bool is_whole = true;
     int rc = users_take(o, &users, e);
@@ -202,8 +198,5 @@ int groupware_export_run(const struct options *o, json_t **data_r, struct err_de
                                         "error", report_string(status ? x.e.text : "")));
     }
     *data_r = rc ? NULL : json_pack("{s:O, s:O, s:b}", "users", rows, "notes", notes, "whole", is_whole);
-    json_decref(rows);
-    json_decref(notes);
-    accounts_close(&users);
     return rc;
 }

@@ -138,11 +138,8 @@ int handing_ask(struct handing *x, json_t *line, struct slice octets, struct adm
 /* For a request whose answer says nothing. */
 static int tell(struct handing *x, json_t *line)
 {
-    struct admin_answer a;
-    int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
-    if (rc == 0)
-        admin_answer_close(&a);
-    return rc;
+    AUTO(admin_answer) a = {};
+    return handing_ask(x, line, slice_make(NULL, 0), &a);
 }
 
 int handing_interrupted(struct handing *x)
@@ -297,14 +294,13 @@ static int follow(struct handing *x, size_t known)
 {
     const struct source *s = x->source;
     for (size_t at = 0; at < known;) {
-        struct admin_answer a;
+        AUTO(admin_answer) a = {};
         size_t n = import_follow_count(s, at, known - at);
         int rc = handing_ask(x, import_follow_json(s, at, n), slice_make(NULL, 0), &a);
         if (rc)
             return rc;
         x->run.lacks_keywords |= json_get_bool(a.data, "lacks_keywords");
         late_note(x, json_object_get(a.data, "lacks"));
-        admin_answer_close(&a);
         at += n;
     }
     return 0;
@@ -430,19 +426,18 @@ static bool is_new(void *arg, const struct source_message *m)
  * decide, because mail that a client uploads to the source keeps its old one. Without a message map, first is 0 and nothing is dropped. */
 static int older_drop(struct handing *x)
 {
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     int rc = mailbox_ask(x, true, &a);
     if (rc)
         return rc;
     struct newness n = {number_of(&a, "first"), number_of(&a, "next"), x->h->new_since_ms};
     source_messages_filter(x->source, is_new, &n);
-    admin_answer_close(&a);
     return 0;
 }
 
 static int selected_hand_in(struct handing *x)
 {
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     const struct source *s = x->source;
     x->run.uidvalidity = s->uidvalidity;
     int rc = x->h->new_since_ms ? older_drop(x) : 0;
@@ -474,7 +469,6 @@ static int selected_hand_in(struct handing *x)
     }
     if (rc == 0)
         rc = messages_hand_in(x, a.data);
-    admin_answer_close(&a);
     return rc;
 }
 
@@ -553,7 +547,7 @@ static int mailboxes_hand_in(struct handing *x)
 
 static int begin(struct handing *x)
 {
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     const struct moving *who = x->h->who;
     const bool is_job = hand_in_is_job(x->h->o);
     x->h->keeps_password = x->dry && !is_job && who->hash && import_user_exists(&x->c, who);
@@ -568,7 +562,6 @@ static int begin(struct handing *x)
     if (a.kind == ADMIN_ERROR && !is_unknown)
         rc = err_set(&x->h->e, a.code, "%s%s%s", a.text, a.hint ? "; " : "", a.hint ? a.hint : "");
     x->source->config.message_max = is_unknown ? INT32_MAX : (uint64_t)number_of(&a, "message_max");
-    admin_answer_close(&a);
     return rc == 0 && !is_unknown ? handing_source_name(x) : rc;
 }
 

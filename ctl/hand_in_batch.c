@@ -73,7 +73,7 @@ int handing_batch_add(struct handing *x, const struct source_message *m, const s
 int handing_copies_find(struct handing *x, struct source_message *m, size_t n)
 {
     for (size_t at = 0; at < n && m->id; at += IMPORT_FOLLOW_MAX) {
-        struct admin_answer a;
+        AUTO(admin_answer) a = {};
         json_t *ids = json_array();
         const size_t count = n - at < IMPORT_FOLLOW_MAX ? n - at : IMPORT_FOLLOW_MAX;
         for (size_t k = 0; k < count; k++)
@@ -85,7 +85,6 @@ int handing_copies_find(struct handing *x, struct source_message *m, size_t n)
             m[at + k].size = (uint32_t)json_integer_value(json_array_get(json_object_get(a.data, "sizes"), k));
             m[at + k].is_copy = m[at + k].size > 0;
         }
-        admin_answer_close(&a);
     }
     return 0;
 }

@@ -19,7 +19,7 @@ struct transfer {
 static int node_ask(struct upload *u, json_t *line, struct slice data, json_t **answer_r)
 {
     struct handing *x = container_of(u, struct transfer, upload)->handing;
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     atomic_fetch_add(&x->h->progress->bytes, data.n);
     atomic_fetch_add(&x->h->progress->items, json_array_size(json_object_get(line, "items")));
     if (atomic_load(x->h->stop)) {
@@ -30,7 +30,6 @@ static int node_ask(struct upload *u, json_t *line, struct slice data, json_t **
     if (rc)
         return err_set(&u->e, rc, "%s", x->h->e.text);
     *answer_r = json_incref(a.data);
-    admin_answer_close(&a);
     return 0;
 }
 
@@ -161,7 +160,7 @@ void hand_in_groupware(struct hand_in *h)
     struct handing x = {.h = h, .dry = hand_in_is_dry(h->o)};
     struct admin_answer a;
     struct err_detail why;
-    json_t *args = json_pack("{s:s*, s:o*}", "user", h->who->account, "dry_run", x.dry ? json_true() : NULL);
+    json_auto_t *args = json_pack("{s:s*, s:o*}", "user", h->who->account, "dry_run", x.dry ? json_true() : NULL);
     h->has_begun = true;
     h->status = connection_open(&x.c, h->o, h->o->timeout_s, &why);
     if (h->status == 0 && (h->status = connection_ask(&x.c, h->o->verb->name, args, &a, &why)) == 0) {
@@ -171,6 +170,5 @@ void hand_in_groupware(struct hand_in *h)
     }
     if (h->status)
         h->e = why;
-    json_decref(args);
     connection_close(&x.c);
 }

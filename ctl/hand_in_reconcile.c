@@ -24,7 +24,7 @@ struct hold {
 
 static int compare(struct handing *x, bool applies, bool deletes, struct comparison *c)
 {
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     json_t *line = json_pack("{s:s, s:b, s:b, s:b, s:b}", "reconcile", x->run.box->name, "gone", x->run.is_gone,
                              "overwrite", handing_option(x, "allow_deletions"), "apply", applies, "deletions", deletes);
     int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
@@ -37,7 +37,6 @@ static int compare(struct handing *x, bool applies, bool deletes, struct compari
                      &c->is_removed);
     c->flags_id = number_of(&a, "flags_id");
     c->first_flags = number_of(&a, "first_flags");
-    admin_answer_close(&a);
     return rc ? err_set(&x->h->e, ERR_PROTOCOL, "the node's comparison is malformed") : 0;
 }
 
@@ -179,13 +178,12 @@ static int run_reconcile(struct handing *x, struct mailbox_run run)
 static int unvisited_list(struct handing *x, json_t *names)
 {
     for (size_t asked = 0; json_array_size(names) == asked; asked += IMPORT_UNVISITED_MAX) {
-        struct admin_answer a;
+        AUTO(admin_answer) a = {};
         json_t *line = json_pack("{s:b, s:I}", "unvisited", true, "skip", (json_int_t)asked);
         int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
         if (rc)
             return rc;
         json_array_extend(names, json_object_get(a.data, "mailboxes"));
-        admin_answer_close(&a);
     }
     return 0;
 }

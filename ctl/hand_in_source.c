@@ -43,16 +43,14 @@ int handing_source_open(struct handing *x, source_reporter *report)
 
 int handing_source_name(struct handing *x)
 {
-    struct admin_answer a;
-    struct buf address = {0};
+    AUTO(admin_answer) a = {};
+    AUTO_BUF address = {};
     source_address_write(x->source, &address);
     json_t *line = json_pack("{s:o}", "source", report_string(buf_terminate(&address)));
-    buf_close(&address);
     int rc = handing_ask(x, line, slice_make(NULL, 0), &a);
     if (rc)
         return rc;
     x->h->quota_bytes = json_get_int(a.data, "quota");
-    admin_answer_close(&a);
     return 0;
 }
 

@@ -23,7 +23,7 @@ struct sampling {
 static int samples_find(struct sampling *s, size_t low, size_t high, bool is_descending, size_t wanted)
 {
     for (size_t done = 0; done < high - low && s->n < wanted; done += SHARED_AT_ONCE) {
-        struct admin_answer a;
+        AUTO(admin_answer) a = {};
         size_t asked[SHARED_AT_ONCE], n = 0;
         json_t *uids = json_array();
         for (; n < SHARED_AT_ONCE && done + n < high - low; n++) {
@@ -39,7 +39,6 @@ static int samples_find(struct sampling *s, size_t low, size_t high, bool is_des
             if (k < n)
                 s->at[s->n++] = asked[k];
         }
-        admin_answer_close(&a);
     }
     return 0;
 }
@@ -47,7 +46,7 @@ static int samples_find(struct sampling *s, size_t low, size_t high, bool is_des
 static int sample_send(void *arg, const struct source_message *m, const struct source_text *text)
 {
     struct sampling *s = arg;
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     if (text->error || text->octets.n == 0 || text->octets.n > s->x->source->config.message_max)
         return 0;
     json_t *line = json_pack("{s:[o], s:b}", "messages", import_message_json(s->x->source, m, text, 0), "sample", true);
@@ -59,7 +58,6 @@ static int sample_send(void *arg, const struct source_message *m, const struct s
     s->has_different |= slice_eq(verdict, SLICE_LITERAL("different"));
     s->has_moved |= slice_eq(verdict, SLICE_LITERAL("moved"));
     s->has_unknown |= slice_eq(verdict, SLICE_LITERAL("unknown"));
-    admin_answer_close(&a);
     return 0;
 }
 

@@ -34,16 +34,13 @@ static const struct rule {
 
 static bool rule_holds(const struct options *o, const struct rule *r)
 {
-    struct admin_answer answer = {0};
+    AUTO(admin_answer) answer = {};
     struct err_detail e;
-    json_t *args = json_object();
+    json_auto_t *args = json_object();
     if (r->argument)
         json_object_set(args, r->argument, json_object_get(o->args, r->argument));
-    bool holds = connection_ask_once(o, o->timeout_s, r->query, args, &answer, &e) == 0 && answer.kind == ADMIN_OK &&
-                 r->holds(o->args, answer.data);
-    json_decref(args);
-    admin_answer_close(&answer);
-    return holds;
+    return connection_ask_once(o, o->timeout_s, r->query, args, &answer, &e) == 0 && answer.kind == ADMIN_OK &&
+           r->holds(o->args, answer.data);
 }
 
 bool command_is_harmless(const struct options *o)

@@ -95,12 +95,11 @@ static bool is_stdin(const char *path)
 
 static int accounts_read(struct accounts *a, const char *path, const struct moving *otherwise, struct err_detail *e)
 {
-    struct buf text = {0};
+    AUTO_SECRET text = {};
     struct err_detail why = {{0}};
     int rc = text_file_read(path, FILE_MAX, &text, &why);
     if (rc == 0)
         rc = accounts_parse(a, buf_slice(&text), otherwise, &why);
-    buf_wipe(&text);
     return rc ? err_set(e, rc == ERR_NOTFOUND ? rc : ERR_INVALID, "%s: %s", path, why.text) : 0;
 }
 
@@ -120,7 +119,7 @@ static int password_take(const struct options *o, struct buf *password, struct e
 
 static int who_take(const struct options *o, struct accounts *a, struct err_detail *e)
 {
-    struct buf password = {0};
+    AUTO_SECRET password = {};
     if (json_get_int(o->args, "jobs") > JOBS_MAX)
         return err_set(e, ERR_INVALID, "--jobs: at most %d users can be imported in parallel", JOBS_MAX);
     const bool is_for_all = ctl_flag(o, "all") || ctl_arg(o, "domain");
@@ -142,7 +141,6 @@ static int who_take(const struct options *o, struct accounts *a, struct err_deta
         rc = groupware_users_list(o, m, true, a, e);
     else if (rc == 0)
         rc = accounts_read(a, ctl_arg(o, "users"), &m, e);
-    buf_wipe(&password);
     return rc;
 }
 

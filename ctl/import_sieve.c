@@ -31,12 +31,11 @@ __attribute__((format(printf, 4, 5))) static void report(struct hand_in *h, enum
 static int stored_fetch(struct transfer *t, const char *name, struct buf *text, struct err_detail *e)
 {
     json_auto_t *args = json_pack("{s:s, s:s*}", "owner", t->h->who->account, "name", name);
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     int rc = script_fetch(&t->c, args, text, &a, e);
 
     if (rc == 0 && a.kind == ADMIN_ERROR)
         rc = err_set(e, a.code, "%s%s%s", a.text, a.hint ? "; " : "", a.hint ? a.hint : "");
-    admin_answer_close(&a);
     return rc;
 }
 
@@ -44,7 +43,7 @@ static int script_add(struct transfer *t, const struct dovecot_script *script, s
 {
     json_auto_t *args = json_pack("{s:s, s:s, s:o, s:b, s:b}", "owner", t->h->who->account, "name", script->name,
                                   "file", report_string(script->path), "activate", script->active, "if_absent", true);
-    struct admin_answer a = {0};
+    AUTO(admin_answer) a = {};
     int rc = script_send(&t->c, args, script->text, &a, e);
 
     if (rc == 0 && a.kind == ADMIN_ERROR)
@@ -52,7 +51,6 @@ static int script_add(struct transfer *t, const struct dovecot_script *script, s
     const json_t *notes = rc == 0 ? json_object_get(a.data, "notes") : NULL;
     for (size_t i = 1; i < json_array_size(notes); i++) /* the first only confirms the change */
         report(t->h, REPORT_NOTE, script->path, "%s", json_string_value(json_array_get(notes, i)));
-    admin_answer_close(&a);
     return rc;
 }
 

@@ -1,6 +1,7 @@
 /* Requests OAuth access tokens over HTTP. Any thread. */
 #include "ctl/import_token.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/libcurl.h"
 #include "ctl/source/wire.h"
@@ -13,12 +14,11 @@ enum { TIMEOUT_S = 30 };
 
 int import_tokens_read(const char *path, struct oauth_credentials *credentials_r, struct err_detail *e)
 {
-    struct buf text = {0};
+    AUTO_SECRET text = {};
     struct err_detail why = {{0}};
     int rc = text_file_read(path, OAUTH_CREDENTIALS_MAX, &text, &why);
     if (rc == 0)
         rc = oauth_credentials_parse(buf_slice(&text), credentials_r, &why);
-    buf_wipe(&text);
     return rc ? err_set(e, ERR_INVALID, "--oauth: %s", why.text) : 0;
 }
 
@@ -26,11 +26,10 @@ int import_tokens_read(const char *path, struct oauth_credentials *credentials_r
 static void given_get(const struct import_tokens *t, struct buf *token)
 {
     struct stat st;
-    struct oauth_credentials now = {0};
+    AUTO(oauth_credentials) now = {};
     if (strcmp(t->path, "-") != 0 && stat(t->path, &st) == 0 && S_ISREG(st.st_mode))
         import_tokens_read(t->path, &now, NULL);
     buf_append_str(token, now.secret && now.grant == OAUTH_GIVEN_TOKEN ? now.secret : t->credentials.secret);
-    oauth_credentials_close(&now);
 }
 
 struct exchange {

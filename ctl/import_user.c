@@ -17,13 +17,12 @@ static int ask(struct connection *c, const char *verb, json_t *args, struct admi
 
 static int perform(struct connection *c, const char *verb, json_t *args, struct err_detail *e)
 {
-    struct admin_answer a;
+    AUTO(admin_answer) a = {};
     int rc = ask(c, verb, args, &a, e);
     if (rc)
         return rc;
     if (a.kind == ADMIN_ERROR)
         rc = err_set(e, a.code, "%s", a.text);
-    admin_answer_close(&a);
     return rc;
 }
 

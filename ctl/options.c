@@ -275,15 +275,13 @@ static int option_take(struct options *o, struct words *w, struct err_detail *de
 static int words_join(struct options *o, const struct admin_arg *a, const struct words *w, unsigned at,
                       struct err_detail *detail)
 {
-    struct buf text = {0};
+    AUTO_SECRET text = {};
 
     for (; at < w->n; at++) {
         buf_append_str(&text, w->word[at]);
         buf_append_byte(&text, at + 1 < w->n ? ' ' : '\0');
     }
-    int rv = arg_set(o, a, (const char *)buf_slice(&text).p, detail);
-    buf_wipe(&text);
-    return rv;
+    return arg_set(o, a, (const char *)buf_slice(&text).p, detail);
 }
 
 /* Keeps a mistyped or guessed subcommand from becoming the first argument. A backup would write all mail and keys into a new directory

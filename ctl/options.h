@@ -2,6 +2,7 @@
 #ifndef CTL_OPTIONS_H
 #define CTL_OPTIONS_H
 
+#include "base/auto.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"

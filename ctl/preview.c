@@ -74,14 +74,13 @@ bool preview_print(const json_t *preview)
 /* `cluster time` needs no quorum. */
 static int cluster_wants_questions(const struct options *o, struct err_detail *e)
 {
-    struct admin_answer answer = {0};
+    AUTO(admin_answer) answer = {};
     int rc = connection_ask_once(o, o->timeout_s, "cluster time", NULL, &answer, e);
 
     if (rc == 0 && answer.kind == ADMIN_OK)
         rc = !json_is_false(json_object_get(answer.data, "confirm"));
     else if (rc == 0 && exit_of_error(answer.code) == CTL_UNAVAILABLE)
         rc = err_set(e, answer.code, "%s", answer.text);
-    admin_answer_close(&answer);
     return rc;
 }
 
@@ -116,7 +115,7 @@ static bool has_preview(const struct options *o)
 /* A failed preview must not let the command through unasked, nor keep the operator from running it. */
 static bool warning_print(const struct options *o)
 {
-    struct admin_answer answer = {0};
+    AUTO(admin_answer) answer = {};
     struct err_detail why;
     bool warns = true;
     FILE *to = o->json ? stderr : stdout;
@@ -134,7 +133,6 @@ static bool warning_print(const struct options *o)
                                       : answer.code == ERR_NOTFOUND ? "the node runs an earlier release"
                                                                     : answer.text));
     }
-    admin_answer_close(&answer);
     return warns;
 }
 
@@ -172,7 +170,7 @@ void preview_print_whole(const json_t *preview)
 
 int preview_effects_add(const struct options *o, json_t *data, struct err_detail *e)
 {
-    struct admin_answer answer = {0};
+    AUTO(admin_answer) answer = {};
     struct options real = *o;
 
     real.args = json_copy(o->args);
@@ -182,13 +180,12 @@ int preview_effects_add(const struct options *o, json_t *data, struct err_detail
         rc = err_set(e, answer.code, "%s", answer.text);
     json_object_update_missing(data, answer.data);
     json_decref(real.args);
-    admin_answer_close(&answer);
     return rc;
 }
 
 enum ctl_exit preview_show(const struct options *o)
 {
-    struct admin_answer answer;
+    AUTO(admin_answer) answer = {};
     struct err_detail why;
     enum ctl_exit code = CTL_OK;
     int rc = preview_ask(o, &answer, &why);
@@ -205,6 +202,5 @@ enum ctl_exit preview_show(const struct options *o)
         preview_print_whole(answer.data);
         code = ctl_incomplete_print(o, answer.data);
     }
-    admin_answer_close(&answer);
     return code;
 }

@@ -28,24 +28,22 @@ static void progress_show(const json_t *progress)
 
 static int count_ask(const struct options *o, struct admin_answer *answer_r, struct err_detail *e)
 {
-    struct connection c;
+    AUTO(connection) c;
     int rc = connection_open(&c, o, o->timeout_s, e);
     if (rc)
         return rc;
-    json_t *args = json_copy(o->args);
+    json_auto_t *args = json_copy(o->args);
     json_object_set_new(args, "dry_run", json_true());
     c.progress = !o->json && isatty(STDERR_FILENO) ? progress_show : NULL;
     rc = connection_ask(&c, o->verb->name, args, answer_r, e);
     if (c.told)
         (void)fputs("\r\033[K", stderr);
-    json_decref(args);
-    connection_close(&c);
     return rc;
 }
 
 int purge_confirm(struct options *o, struct err_detail *e)
 {
-    struct admin_answer answer;
+    AUTO(admin_answer) answer = {};
     if (o->yes || json_object_get(o->args, "dry_run"))
         return 0;
     int rc = count_ask(o, &answer, e);
@@ -57,6 +55,5 @@ int purge_confirm(struct options *o, struct err_detail *e)
         json_object_set_new(o->args, "dry_run", json_true());
     else
         rc = question_ask(o, answer.data, e);
-    admin_answer_close(&answer);
     return rc;
 }

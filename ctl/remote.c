@@ -55,7 +55,7 @@ static bool has_type(const struct response *r, const char *type)
 static void event_dispatch(struct response *r)
 {
     struct connection *c = r->connection;
-    json_t *data = json_parse(buf_slice(&r->data), 0);
+    json_auto_t *data = json_parse(buf_slice(&r->data), 0);
     if (data && strcmp(r->event, "progress") == 0 && c->progress) {
         c->told = true;
         c->progress(data);
@@ -65,7 +65,6 @@ static void event_dispatch(struct response *r)
         r->result = strcmp(r->event, "result") == 0 ? json_incref(data) : NULL;
         r->problem = strcmp(r->event, "problem") == 0 ? json_incref(data) : NULL;
     }
-    json_decref(data);
     buf_wipe(&r->data);
     r->event[0] = 0;
 }
@@ -237,7 +236,7 @@ int remote_ask(struct connection *c, const char *verb, json_t *args, struct admi
     remote_step *step = remote_steps_find(verb);
     const struct admin_route *route = admin_route_find(verb);
     AUTO_BUF target = {};
-    json_t *body = NULL;
+    json_auto_t *body = NULL;
     *answer_r = (struct admin_answer){0};
     if (admin_preview_find(verb))
         return preview_request(c, admin_preview_find(verb), args, answer_r, e);
@@ -249,6 +248,5 @@ int remote_ask(struct connection *c, const char *verb, json_t *args, struct admi
         rc = remote_request(c, route->method, buf_slice(&target), body, answer_r, e);
     if (json_is_null(json_object_get(answer_r->data, "after")))
         json_object_del(answer_r->data, "after");
-    json_decref(body);
     return rc;
 }

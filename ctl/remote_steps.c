@@ -154,9 +154,8 @@ static int script_read(struct connection *c, json_t *args, struct admin_answer *
     json_t *owner = json_object_get(args, "owner");
     json_t *name = json_object_get(args, "name");
     if (!name) {
-        json_t *request = json_pack("{s:O}", "owner", owner);
+        json_auto_t *request = json_pack("{s:O}", "owner", owner);
         int rc = remote_ask(c, "sieve list", request, answer_r, e);
-        json_decref(request);
         if (rc || !result_keep(answer_r, &c->remote->request))
             return rc;
         name = active_name(c->remote->request);

@@ -74,7 +74,7 @@ void ctl_print_lines(FILE *to, struct slice text)
 
 static enum ctl_exit fail(const struct options *o, int code, const char *error, const char *hint)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     if (o->json) {
         admin_error_write(code, error, hint, &line);
@@ -89,7 +89,6 @@ static enum ctl_exit fail(const struct options *o, int code, const char *error, 
         }
     }
     ctl_print_escaped(stderr, buf_slice(&line)); /* it may quote mail, or another server */
-    buf_close(&line);
     return exit_of_error(code);
 }
 
@@ -130,19 +129,17 @@ enum ctl_exit ctl_ask(const struct options *o, const char *verb, json_t *args, s
 
 enum ctl_exit ctl_fail_lines(const struct options *o, int code, const char *error, json_t *lines)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
 
     if (!o->json)
         return fail(o, code, error, NULL);
     admin_error_write(code, error, NULL, &line);
-    json_t *root = json_loadb((const char *)buf_slice(&line).p, buf_len(&line), 0, NULL);
+    json_auto_t *root = json_loadb((const char *)buf_slice(&line).p, buf_len(&line), 0, NULL);
     json_object_set(root, "lines", lines);
     char *text = json_dumps(root, JSON_COMPACT);
     ctl_print_escaped(stderr, slice_str(text ? text : "null"));
     fputc('\n', stderr);
     free(text);
-    json_decref(root);
-    buf_close(&line);
     return exit_of_error(code);
 }
 
@@ -319,7 +316,7 @@ enum ctl_exit ctl_incomplete_print(const struct options *o, const json_t *data)
 
 enum ctl_exit ctl_data_print(const struct options *o, const json_t *data)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
 
     if (o->json) {
         char *text = json_dumps(data, JSON_INDENT(2) | JSON_ENCODE_ANY);
@@ -347,7 +344,6 @@ enum ctl_exit ctl_data_print(const struct options *o, const json_t *data)
             show_message(o->verb, buf_slice(&notes), &out);
     }
     ctl_print_escaped(stdout, buf_slice(&out));
-    buf_close(&out);
     if (!o->json && command_of(o)->epilogue)
         command_of(o)->epilogue(o, data);
     return ctl_incomplete_print(o, data);
@@ -385,14 +381,12 @@ static int removal_wait(const struct options *o, json_t *data, struct err_detail
 static enum ctl_exit work(const struct options *o)
 {
     struct err_detail detail = {0};
-    json_t *data = NULL;
+    json_auto_t *data = nullptr;
     int rv = command_of(o)->work(o, &data, &detail);
 
     if (rv != 0)
         return fail(o, rv, detail.text, rv == ERR_INVALID ? command_of(o)->invalid_hint : NULL);
-    enum ctl_exit code = result_show(o, data);
-    json_decref(data);
-    return code;
+    return result_show(o, data);
 }
 
 static enum ctl_exit answer_take(const struct options *o, const struct admin_answer *a)
@@ -429,7 +423,8 @@ static void progress_show(const json_t *progress)
 static int rest_ask(struct connection *c, const struct admin_verb *verb, json_t *args, struct admin_answer *first,
                     struct err_detail *detail)
 {
-    json_t *after, *more = json_copy(args);
+    json_t *after;
+    json_auto_t *more = json_copy(args);
     int rv = 0;
 
     while (rv == 0 && first->kind == ADMIN_OK && (after = json_object_get(first->data, "after"))) {
@@ -451,36 +446,29 @@ static int rest_ask(struct connection *c, const struct admin_verb *verb, json_t 
             admin_answer_close(&next);
         }
     }
-    json_decref(more);
     return rv;
 }
 
 static enum ctl_exit ask(const struct options *o)
 {
-    struct connection c;
-    struct admin_answer answer;
+    AUTO(connection) c;
+    AUTO(admin_answer) answer = {};
     struct err_detail detail;
     int rv = connection_open(&c, o, o->timeout_s, &detail);
 
     if (rv != 0)
         return fail(o, rv, detail.text, NULL);
-    enum ctl_exit code;
     if (!o->json && isatty(STDERR_FILENO))
         c.progress = progress_show;
     rv = connection_ask(&c, o->verb->name, o->args, &answer, &detail);
-    bool answered = rv == 0;
     bool one_page = command_of(o)->limit_is_one_page && json_object_get(o->args, "limit");
-    if (answered && o->verb->rows && !one_page)
+    if (rv == 0 && o->verb->rows && !one_page)
         rv = rest_ask(&c, o->verb, o->args, &answer, &detail);
     if (rv == 0 && answer.kind == ADMIN_OK && o->preview)
         rv = preview_effects_add(o, answer.data, &detail);
     if (c.told)
         fputs("\r\033[K", stderr);
-    code = rv ? fail(o, rv, detail.text, NULL) : answer_take(o, &answer);
-    if (answered)
-        admin_answer_close(&answer);
-    connection_close(&c);
-    return code;
+    return rv ? fail(o, rv, detail.text, NULL) : answer_take(o, &answer);
 }
 
 /* ---- status --watch ---- */
@@ -506,16 +494,12 @@ static enum ctl_exit watch(const struct options *o)
 /* The leader's name now, NULL when it cannot be told (mem_free). */
 static char *leader_now(const struct options *o)
 {
-    struct admin_answer answer;
+    AUTO(admin_answer) answer = {};
     struct err_detail detail;
-    char *name = NULL;
 
-    if (connection_ask_once(o, 5, "status", NULL, &answer, &detail) == 0) {
-        const char *leader = json_get_string(answer.data, "leader");
-        name = leader ? mem_strdup(leader) : NULL;
-        admin_answer_close(&answer);
-    }
-    return name;
+    const int rc = connection_ask_once(o, 5, "status", NULL, &answer, &detail);
+    const char *leader = rc ? NULL : json_get_string(answer.data, "leader");
+    return leader ? mem_strdup(leader) : NULL;
 }
 
 static void leader_print(const struct options *o)

@@ -9,13 +9,12 @@ int script_send(struct connection *c, json_t *args, struct slice text, struct ad
 {
     for (size_t offset = 0;; offset += ADMIN_SCRIPT_CHUNK) {
         bool last = text.n - offset <= ADMIN_SCRIPT_CHUNK;
-        json_t *request = json_copy(args);
+        json_auto_t *request = json_copy(args);
         json_t *encoded = admin_base64(slice_first(slice_from(text, offset), ADMIN_SCRIPT_CHUNK));
 
         json_object_update_new(request, json_pack("{s:o, s:I, s:s*}", "base64", encoded, "offset", (json_int_t)offset,
                                                   "step", last ? NULL : "text"));
         int rc = connection_ask(c, "sieve put", request, answer_r, e);
-        json_decref(request);
         if (rc != 0 || last || answer_r->kind == ADMIN_ERROR)
             return rc;
         admin_answer_close(answer_r);
@@ -32,11 +31,10 @@ int script_fetch(struct connection *c, json_t *args, struct buf *text, struct ad
 {
     for (json_int_t version = 0;;) {
         size_t offset = buf_len(text);
-        json_t *request = json_copy(args);
+        json_auto_t *request = json_copy(args);
 
         json_object_set_new(request, "offset", json_integer((json_int_t)offset));
         int rc = connection_ask(c, "sieve get", request, answer_r, e);
-        json_decref(request);
         if (rc != 0 || answer_r->kind == ADMIN_ERROR)
             return rc;
         struct slice encoded = json_get_slice(answer_r->data, "base64");

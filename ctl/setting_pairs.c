@@ -34,13 +34,12 @@ int setting_pairs_parse(struct options *o, const char *const *words, unsigned n,
 /* Appends the node's result to `results`. */
 static int pair_ask(const struct options *o, const char *verb, json_t *results, struct err_detail *e)
 {
-    struct admin_answer answer = {0};
+    AUTO(admin_answer) answer = {};
     int rc = connection_ask_once(o, o->timeout_s, verb, o->args, &answer, e);
     if (rc == 0 && answer.kind == ADMIN_ERROR)
         rc = err_set(e, answer.code, "%s", answer.text);
     if (rc == 0)
         json_array_append(results, answer.data);
-    admin_answer_close(&answer);
     return rc;
 }
 
@@ -78,9 +77,8 @@ enum ctl_exit setting_pairs_run(const struct options *o)
             o->preview ? preview_print_whole(json_array_get(results, i))
                        : (void)ctl_data_print(&one, json_array_get(results, i));
     }
-    json_t *data = json_pack("{s:o}", "settings", results);
+    json_auto_t *data = json_pack("{s:o}", "settings", results);
     if (rc == 0 && o->json)
         ctl_data_print(o, data);
-    json_decref(data);
     return rc ? ctl_fail(o, rc, e.text, hint) : is_incomplete ? CTL_FAILED : CTL_OK;
 }

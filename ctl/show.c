@@ -363,12 +363,11 @@ static void verify_foot(const json_t *data, struct buf *out)
 static void list_write(const struct admin_verb *verb, const struct admin_column *columns, const json_t *row,
                        struct buf *out)
 {
-    struct table t;
+    AUTO(table) t;
 
     table_begin(&t, columns);
     row_add(&t, verb, columns, row);
     table_write_list(&t, out);
-    table_close(&t);
 }
 
 /* Above rows. A list of what is not so (NO ANSWER FROM) is shown when it has something. */
@@ -389,13 +388,12 @@ static void head_write(const struct admin_verb *verb, const json_t *data, struct
 
 static void rows_write(const struct admin_verb *verb, const json_t *rows, struct buf *out)
 {
-    struct table t;
+    AUTO(table) t;
 
     table_begin(&t, verb->columns);
     JSON_EACH(row, rows)
         row_add(&t, verb, verb->columns, row);
     table_write(&t, out);
-    table_close(&t);
 }
 
 static void backup_status_foot(const struct admin_verb *verb, const json_t *data, struct buf *out)

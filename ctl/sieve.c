@@ -53,7 +53,7 @@ static void warning_add(void *notes, uint32_t line, const char *text)
 
 enum ctl_exit ctl_sieve_check(const struct options *o)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct sieve_script *script;
     struct err_detail e;
     int rc = script_file_load(ctl_arg(o, "file"), &text, &script, &e);
@@ -68,14 +68,13 @@ enum ctl_exit ctl_sieve_check(const struct options *o)
         ctl_data_print(o, data);
     }
     sieve_script_unref(&script);
-    buf_close(&text);
     return rc == 0 ? CTL_OK : ctl_file_fail(o, rc, e.text);
 }
 
 static enum ctl_exit script_upload(const struct options *o, struct slice text)
 {
-    struct connection c;
-    struct admin_answer answer = {0};
+    AUTO(connection) c;
+    AUTO(admin_answer) answer = {};
     struct err_detail e;
     int rc = connection_open(&c, o, o->timeout_s, &e);
 
@@ -84,8 +83,6 @@ static enum ctl_exit script_upload(const struct options *o, struct slice text)
     enum ctl_exit code = ctl_answer_check(o, rc, &e, &answer);
     if (code == CTL_OK)
         code = ctl_data_print(o, answer.data);
-    admin_answer_close(&answer);
-    connection_close(&c);
     return code;
 }
 
@@ -132,8 +129,8 @@ static enum ctl_exit script_print(const struct options *o, json_t *data, struct 
 
 enum ctl_exit ctl_sieve_get(const struct options *o)
 {
-    struct connection c;
-    struct admin_answer answer = {0};
+    AUTO(connection) c;
+    AUTO(admin_answer) answer = {};
     struct err_detail e;
     AUTO_BUF text = {};
     int rc = connection_open(&c, o, o->timeout_s, &e);
@@ -143,8 +140,6 @@ enum ctl_exit ctl_sieve_get(const struct options *o)
     enum ctl_exit code = ctl_answer_check(o, rc, &e, &answer);
     if (code == CTL_OK)
         code = script_print(o, answer.data, buf_slice(&text));
-    admin_answer_close(&answer);
-    connection_close(&c);
     return code;
 }
 

@@ -228,7 +228,7 @@ enum ctl_exit ctl_sieve_test(const struct options *o)
 {
     struct trial t = {.o = o};
     struct sieve_script *script;
-    struct buf source = {0};
+    AUTO_BUF source = {};
     struct err_detail e;
 
     if (strcmp(ctl_arg(o, "script"), "-") == 0 && strcmp(ctl_arg(o, "message"), "-") == 0)
@@ -240,7 +240,6 @@ enum ctl_exit ctl_sieve_test(const struct options *o)
     sieve_script_unref(&script);
     if (t.message)
         sieve_message_free(&t.message);
-    buf_close(&source);
     buf_close(&t.text);
     buf_close(&t.summary);
     arena_close(&t.arena);

@@ -30,7 +30,7 @@ static bool zone_choose(const char *name)
 static void setting_ask(void)
 {
     const struct options *o = unasked;
-    struct admin_answer answer;
+    AUTO(admin_answer) answer = {};
     struct err_detail ignored;
 
     unasked = NULL;
@@ -38,7 +38,6 @@ static void setting_ask(void)
         const char *name = json_get_string(answer.data, "time_zone");
         if (name)
             zone_choose(name);
-        admin_answer_close(&answer);
     }
 }
 

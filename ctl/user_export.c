@@ -158,7 +158,7 @@ static int piece_take(struct user_export *x, const json_t *row, const json_t *ke
 
 static int page_export(struct user_export *x, const struct archive_mailbox *m, bool *has_more_r)
 {
-    struct admin_answer page;
+    AUTO(admin_answer) page = {};
     uint64_t uid = x->archive.uid ? x->archive.uid : m->last_uid + 1;
     int rc = ask(x, "messages",
                  json_pack("{s:I, s:I, s:I, s:I}", "id", (json_int_t)m->id, "uid", (json_int_t)uid, "end",
@@ -172,7 +172,6 @@ static int page_export(struct user_export *x, const struct archive_mailbox *m, b
     for (size_t i = 0; is_same && i < json_array_size(rows) && rc == 0; i++)
         rc = piece_take(x, json_array_get(rows, i), json_object_get(page.data, "keywords"));
     *has_more_r = is_same && json_get_bool(page.data, "more");
-    admin_answer_close(&page);
     progress_show(x);
     return rc;
 }
@@ -215,7 +214,7 @@ static int mailboxes_list(struct user_export *x)
     int rc = 0;
     json_array_clear(x->extra_subscriptions);
     for (json_t *args = json_object(); args;) {
-        struct admin_answer page;
+        AUTO(admin_answer) page = {};
         rc = ask(x, "mailboxes", args, &page);
         if (rc)
             return rc;
@@ -226,7 +225,6 @@ static int mailboxes_list(struct user_export *x)
         }
         bool has_more = rc == 0 && json_get_bool(page.data, "more");
         args = has_more ? json_pack("{s:s}", "after", json_get_text(row, "name")) : NULL;
-        admin_answer_close(&page);
     }
     x->scanned = mem_realloc(x->scanned, (x->archive.mailbox_n + 1) * sizeof *x->scanned);
     while (x->scanned_n < x->archive.mailbox_n)
@@ -264,7 +262,7 @@ static int script_export(struct user_export *x, const json_t *script)
     bool is_renamed = false;
     buf_truncate(&x->data, 0);
     while (rc == 0 && buf_len(&x->data) < json_get_u64(script, "size")) {
-        struct admin_answer piece;
+        AUTO(admin_answer) piece = {};
         size_t had = buf_len(&x->data);
         rc = ask(x, "script",
                  json_pack("{s:I, s:I}", "id", (json_int_t)json_get_u64(script, "version"), "offset", (json_int_t)had),
@@ -274,7 +272,6 @@ static int script_export(struct user_export *x, const json_t *script)
         if (base64_decode(slice_str(json_get_text(piece.data, "data")), ADMIN_LINE_MAX, &x->data) ||
             buf_len(&x->data) == had)
             rc = malformed(x, "a malformed part of a script");
-        admin_answer_close(&piece);
     }
     if (rc == 0)
         rc = archive_script_write(&x->archive, json_get_text(script, "name"), buf_slice(&x->data),
@@ -462,7 +459,7 @@ static void outcome_report(struct user_export *x, int rc, const json_t *data)
 {
     struct admin_answer answer;
     struct err_detail ignored;
-    struct buf why = {0};
+    AUTO_BUF why = {};
     json_t *args = json_object();
     if (rc)
         escape_text(slice_str(x->error->text), ESCAPE_LINE, &why);
@@ -470,7 +467,6 @@ static void outcome_report(struct user_export *x, int rc, const json_t *data)
         buf_append_str(&why, "incomplete: message bodies are lost");
     if (buf_len(&why) > 0)
         json_object_set_new(args, "error", json_stringn((const char *)buf_slice(&why).p, buf_len(&why)));
-    buf_close(&why);
     x->error = &ignored;
     if (ask(x, "end", args, &answer) == 0)
         admin_answer_close(&answer);

@@ -62,7 +62,7 @@ void ways_epilogue(const struct options *o, const json_t *data)
     enum { COLUMNS = sizeof titles / sizeof titles[0] };
     const json_t *balancers = json_object_get(data, "balancers");
     AUTO_BUF out = {}, causes = {};
-    struct table t;
+    AUTO(table) t;
     (void)o;
     table_init(&t, COLUMNS, titles, (const bool[COLUMNS]){0});
     for (size_t i = 0; i < json_array_size(balancers); i++) {
@@ -87,5 +87,4 @@ void ways_epilogue(const struct options *o, const json_t *data)
     buf_append_str(&out, buf_len(&causes) ? "\n" : "");
     buf_append_slice(&out, buf_slice(&causes));
     ctl_print_escaped(stdout, buf_slice(&out));
-    table_close(&t);
 }

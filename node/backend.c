@@ -190,14 +190,13 @@ static bool backend_journaled(struct backend *b, uint64_t account, struct slice 
 
 static void backend_journal_domain(struct backend *b, struct slice address, const char *host, struct buf *out)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     char domain[FROM_DOMAIN_SIZE];
     if (store_view_open(worker_of(b)->services->store, &v)) {
         buf_append_str(out, host);
         return;
     }
     from_domain_for_journal(v, address, host, domain);
-    store_view_close(&v);
     buf_append_str(out, domain);
 }
 

@@ -247,10 +247,9 @@ static bool accepts_unfiltered_mail(const struct config *c)
 
 static void config_share(struct node *n)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     config_shared_write(n->config, &text);
     replication_config_share(n->services.replication, buf_slice(&text));
-    buf_close(&text);
 }
 
 /* Starts everything that works with the replicated state, all of which needs STORE_FORMAT_LIVE. */

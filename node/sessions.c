@@ -12,12 +12,11 @@ struct looking {
 static void visited(struct task *t)
 {
     struct looking *l = container_of(t, struct looking, visit.task);
-    struct buf answer = {0};
+    AUTO_BUF answer = {};
     buf_put_u32(&answer, l->visit.n);
     if (buf_len(&l->visit.rows) + buf_len(&answer) <= QUESTION_ANSWER_MAX)
         buf_append_slice(&answer, buf_slice(&l->visit.rows));
     asked_answer(&l->asked, buf_slice(&answer));
-    buf_close(&answer);
     buf_close(&l->visit.rows);
     mem_free(l);
 }

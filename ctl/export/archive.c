@@ -183,9 +183,8 @@ static int checkpoint_read(struct archive *a, bool *is_closed_r)
                        a->shown);
     }
     FILE *f = fdopen(fd, "r");
-    json_t *root = f ? json_loadf(f, 0, NULL) : NULL;
+    json_auto_t *root = f ? json_loadf(f, 0, NULL) : NULL;
     int rc = checkpoint_take(a, root, is_closed_r);
-    json_decref(root);
     if (!f || fclose(f) != 0 || rc == ERR_CORRUPT)
         return err_set(&a->error, ERR_CORRUPT, "cannot read %s/" CHECKPOINT_FILE ": " NEW_DIRECTORY_ADVICE, a->shown);
     return rc;
@@ -195,7 +194,7 @@ static int checkpoint_read(struct archive *a, bool *is_closed_r)
 
 static int files_open(struct archive *a, struct archive_mailbox *m, uint64_t *length_r)
 {
-    struct buf path = {0};
+    AUTO_BUF path = {};
     struct stat st = {0};
     const char *slash = strrchr(m->path, '/'), *base = slash ? slash + 1 : m->path;
     const char *file = a->format->list_file ? a->format->list_file : base;
@@ -207,7 +206,6 @@ static int files_open(struct archive *a, struct archive_mailbox *m, uint64_t *le
     if (a->folder >= 0)
         a->file = openat(a->folder, file, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     int error = a->file < 0 || fstat(a->file, &st) != 0 ? errno : 0;
-    buf_close(&path);
     *length_r = (uint64_t)st.st_size;
     return mailbox_failed(a, error);
 }
@@ -413,11 +411,10 @@ int archive_mailboxes_save(struct archive *a, const json_t *extra_subscriptions)
 
 static int active_link(struct archive *a, const char *file)
 {
-    struct buf target = {0};
+    AUTO_BUF target = {};
     buf_printf(&target, "sieve/%s%c", file, '\0');
     unlinkat(a->dir, ACTIVE_SCRIPT, 0);
     int error = symlinkat(string_of(&target), a->dir, ACTIVE_SCRIPT) != 0 ? errno : 0;
-    buf_close(&target);
     return write_failed(a, ACTIVE_SCRIPT, error);
 }
 
@@ -485,12 +482,11 @@ static int directory_open(struct archive *a)
 
 static int contents_check(struct archive *a, bool *is_resumed_r)
 {
-    struct listing l;
+    AUTO(listing) l = {};
     int error = listing_read(a->dir, "", &l);
     size_t harmless = (listing_find(&l, "lost+found") != NULL) + (size_t)(listing_find(&l, TEMPORARY_FILE) != NULL);
     bool is_empty = l.n == harmless;
     *is_resumed_r = listing_find(&l, CHECKPOINT_FILE) != NULL;
-    listing_close(&l);
     if (error)
         return err_set(&a->error, ERR_DENIED, "cannot read %s: %s", a->shown, strerror(error));
     return is_empty || *is_resumed_r

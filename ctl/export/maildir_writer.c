@@ -58,7 +58,7 @@ static uint64_t uid_of(const char *name)
 
 static int maildir_recover(struct archive *a)
 {
-    struct listing l;
+    AUTO(listing) l = {};
     int cur = folder_open(a->folder, "cur");
     if (cur < 0)
         return errno == ENOENT ? 0 : errno;
@@ -66,7 +66,6 @@ static int maildir_recover(struct archive *a)
     for (size_t i = 0; i < l.n && error == 0; i++)
         if (uid_of(l.at[i].name) > a->current->last_uid && unlinkat(cur, l.at[i].name, 0) != 0)
             error = errno;
-    listing_close(&l);
     close(cur);
     unlinkat(a->folder, PARTIAL_FILE, 0);
     return error;

@@ -179,7 +179,7 @@ static bool archive_take(struct walk *w, int fd)
 
 static void directory_take(struct walk *w, const char *directory, unsigned depth)
 {
-    struct listing l = {0};
+    AUTO(listing) l = {};
     const int error = depth > DEPTH_MAX ? ELOOP : listing_read(w->root, directory, &l);
     if (error)
         upload_skip(w->upload, directory, strerror(error));
@@ -200,7 +200,6 @@ static void directory_take(struct walk *w, const char *directory, unsigned depth
             member_take(w, path);
         }
     }
-    listing_close(&l);
 }
 
 static int descriptor_take(struct walk *w, int fd, struct err_detail *e)

@@ -34,7 +34,7 @@ static int pages_walk(struct client *c, const char *link, int (*each)(struct cli
 {
     int rc = 0;
     for (unsigned n = 0; link[0] && rc == 0 && !c->upload->status; n++) {
-        json_t *page;
+        json_auto_t *page;
         rc = object_get(c, link, &page);
         const json_t *values = json_object_get(page, "value");
         if (rc == 0 && (!json_is_array(values) || n == PAGES_MAX))
@@ -42,7 +42,6 @@ static int pages_walk(struct client *c, const char *link, int (*each)(struct cli
         for (size_t i = 0; i < json_array_size(values) && rc == 0; i++)
             rc = each(c, json_array_get(values, i), arg);
         link = web_link(c->web, "%s", json_get_text(page, "@odata.nextLink"));
-        json_decref(page);
     }
     return rc;
 }
@@ -138,10 +137,9 @@ static int instances_read(struct client *c, const char *events, json_t *series)
 /* Each exception of a meeting has its own SEQUENCE. If that cannot be read, it gets the series'. */
 static int sequence_read(struct client *c, const char *events, json_t *exception)
 {
-    json_t *found;
+    json_auto_t *found;
     int rc = object_get(c, link_of(c, events, exception, "?$select=id&" GRAPH_SEQUENCE_EXPAND), &found);
     json_object_set(exception, GRAPH_SEQUENCE, json_object_get(found, GRAPH_SEQUENCE));
-    json_decref(found);
     return web_can_continue(c->web, rc) ? 0 : rc;
 }
 

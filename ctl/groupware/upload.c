@@ -46,7 +46,7 @@ static void flush(struct upload *u)
 {
     if (!u->batch)
         return;
-    json_t *answer = ask(u, json_pack("{s:o}", "items", u->batch), buf_slice(&u->data));
+    json_auto_t *answer = ask(u, json_pack("{s:o}", "items", u->batch), buf_slice(&u->data));
     for (size_t i = 0; answer && i < json_array_size(u->labels); i++) {
         const json_t *result = json_array_get(json_object_get(answer, "results"), i);
         const char *label = json_string_value(json_array_get(u->labels, i));
@@ -63,7 +63,6 @@ static void flush(struct upload *u)
         if (outcome == 0)
             upload_skip(u, label, json_is_string(result) ? json_string_value(result) : "refused");
     }
-    json_decref(answer);
     json_decref(u->labels);
     u->batch = u->labels = NULL;
     buf_truncate(&u->data, 0);

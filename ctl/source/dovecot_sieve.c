@@ -48,7 +48,7 @@ static void text_read(struct dovecot_scripts *s, struct dovecot_script *script, 
 static void directory_read(struct dovecot_scripts *s, int home, const char *home_path, const char *name)
 {
     const char *path = path_join(s, home_path, name);
-    struct listing listing;
+    AUTO(listing) listing = {};
     struct stat st;
 
     if (fstatat(home, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || S_ISREG(st.st_mode))
@@ -70,7 +70,6 @@ static void directory_read(struct dovecot_scripts *s, int home, const char *home
     }
     if (dir >= 0)
         close(dir);
-    listing_close(&listing);
 }
 
 static struct dovecot_script *script_find(struct dovecot_scripts *s, struct slice name)

@@ -2,6 +2,7 @@
 #ifndef CTL_SOURCE_FILES_H
 #define CTL_SOURCE_FILES_H
 
+#include "base/auto.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"

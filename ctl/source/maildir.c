@@ -73,7 +73,7 @@ static struct file *file_find(const struct maildir_index *files, struct slice na
 static int part_list(int root, const char *path, struct maildir_index *files, struct arena *paths)
 {
     static const char *const litter[] = {".*", "Thumbs.db", "[Dd]esktop.ini", "dovecot[-.]*", "maildirfolder", NULL};
-    struct listing l;
+    AUTO(listing) l = {};
     int error = listing_read(root, path, &l);
     for (size_t i = 0; i < l.n; i++) {
         if (l.at[i].type == DT_DIR || name_matches(l.at[i].name, litter))
@@ -82,7 +82,6 @@ static int part_list(int root, const char *path, struct maildir_index *files, st
         const char *kept = path_join(paths, path, l.at[i].name);
         files->at[files->n++] = (struct file){.path = kept, .name = maildir_name_parse(file_name(kept))};
     }
-    listing_close(&l);
     files->lacks_part |= error == ENOENT;
     return error == ENOENT ? 0 : error;
 }
@@ -239,7 +238,7 @@ static void courier_uidls_assign(struct selection *x)
 static void courier_keywords_assign(struct selection *x)
 {
     const char *directory = path_of(x, "courierimapkeywords");
-    struct listing l;
+    AUTO(listing) l = {};
     if (listing_read(x->t->root, directory, &l) != ENOENT)
         list_read(x, path_of(x, "courierimapkeywords/:list"), LIST_MAX, &x->keyword_text);
     courier_keywords_init(&x->courier, buf_slice(&x->keyword_text));
@@ -254,7 +253,6 @@ static void courier_keywords_assign(struct selection *x)
         if (f)
             f->courier_update = path_join(&x->t->s.texts, directory, name);
     }
-    listing_close(&l);
 }
 
 /* ---- messages ---- */
@@ -348,7 +346,7 @@ static void messages_add(struct selection *x)
 int maildir_select(struct tree *t, const struct folder *f, struct err_detail *e)
 {
     struct selection x = {.t = t, .path = f->path};
-    struct buf letters = {0};
+    AUTO_BUF letters = {};
     /* The list first: what is renamed or comes meanwhile is waited for, and not given a number of ours. */
     int rc = uidlist_read(&x, e);
     if (rc == 0)
@@ -368,7 +366,6 @@ int maildir_select(struct tree *t, const struct folder *f, struct err_detail *e)
     courier_keywords_close(&x.courier);
     buf_close(&x.list_text);
     buf_close(&x.keyword_text);
-    buf_close(&letters);
     mem_free(x.files.at);
     return rc;
 }
@@ -434,10 +431,9 @@ int maildir_read(struct tree *t, const struct source_message *m, source_each *ea
 {
     struct maildir_name name = maildir_name_parse(file_name(m->where));
     enum message_format format = format_of(t, m->where, &name);
-    struct message_file f;
+    AUTO(message_file) f;
     int rc = 0;
     if (message_file_read(t, m->where, format, &f) || renamed_read(t, name.base, format, &f))
         rc = message_file_pass(t, m, &f, arrival_ms(t, &name, format, &f), each, arg);
-    message_file_close(&f);
     return rc;
 }

@@ -40,8 +40,8 @@ static enum content content_of(int root, const char *path, const struct listing 
     const struct entry *own = listing_find(parent, part);
     if (!own || own->type == DT_REG)
         return CONTENT_ABSENT;
-    struct arena a = {0};
-    struct listing l;
+    AUTO_ARENA a = {};
+    AUTO(listing) l = {};
     const char *directory = path_join(&a, path, part), *other = NULL;
     bool is_cur = strcmp(part, "cur") == 0, has_folder = false, has_exported = false;
     int error = listing_read(root, directory, &l);
@@ -61,8 +61,6 @@ static enum content content_of(int root, const char *path, const struct listing 
     if (other && !is_cur && (other[0] < '0' || other[0] > '9'))
         has_exported |= has_folder || is_mbox(root, path_join(&a, directory, other), other);
     bool is_delivered = error || (other && (is_cur || !has_exported));
-    listing_close(&l);
-    arena_close(&a);
     if (is_delivered)
         return CONTENT_DELIVERED;
     return has_exported ? CONTENT_EXPORTED : has_folder ? CONTENT_FOLDERS : CONTENT_EMPTY;

@@ -43,7 +43,7 @@ static bool was_removed(struct slice line)
 struct body_hash mbox_text_earlier_hash(struct slice text)
 {
     struct body_hasher hasher = {0};
-    struct buf lines = {0};
+    AUTO_BUF lines = {};
     for (bool in_header = true; text.n;) {
         struct slice line = line_take(&text);
         in_header = in_header && !slice_eq(line, SLICE_LITERAL("\n")) && !slice_eq(line, SLICE_LITERAL("\r\n"));
@@ -54,6 +54,5 @@ struct body_hash mbox_text_earlier_hash(struct slice text)
             buf_truncate(&lines, 0);
         }
     }
-    buf_close(&lines);
     return body_hasher_end(&hasher);
 }

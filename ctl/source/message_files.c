@@ -150,7 +150,7 @@ static int64_t saved_time_ms(const struct message_file *f)
 /* A file that cannot be read is added too, so that reading it reports the cause. Returns false if nothing was added. */
 static bool add(struct tree *t, const char *path, enum message_format format, int64_t *time_ms_r)
 {
-    struct message_file f;
+    AUTO(message_file) f;
     part_read(t, path, format, HEADER_MAX, &f);
     bool is_added = !f.status.is_expunged;
     if (is_added) {
@@ -168,7 +168,6 @@ static bool add(struct tree *t, const char *path, enum message_format format, in
     if (f.status.claims_deleted)
         tree_report(t, SOURCE_NOTE, path, "marked as deleted by a field that may be the sender's: it is imported");
     *time_ms_r = saved_time_ms(&f);
-    message_file_close(&f);
     return is_added;
 }
 
@@ -209,10 +208,8 @@ void message_files_select(struct tree *t, const struct folder *f)
 
 int message_files_read(struct tree *t, const struct source_message *m, source_each *each, void *arg)
 {
-    struct message_file f;
+    AUTO(message_file) f;
     if (!message_file_read(t, m->where, MESSAGE_SAVED, &f))
         f.error = "the file no longer exists";
-    int rc = message_file_pass(t, m, &f, saved_time_ms(&f), each, arg);
-    message_file_close(&f);
-    return rc;
+    return message_file_pass(t, m, &f, saved_time_ms(&f), each, arg);
 }

@@ -212,7 +212,7 @@ static const char *home_store(const struct listing *l)
 
 static bool holds_mail(struct tree *t, const struct entry *e)
 {
-    struct listing l = {0};
+    AUTO(listing) l = {};
     const char *why;
     int fd = e->type == DT_REG ? file_open(t->root, e->name) : -1;
     bool is_empty = e->type == DT_DIR && listing_read(t->root, e->name, &l) == 0 && l.n == 0;
@@ -220,7 +220,6 @@ static bool holds_mail(struct tree *t, const struct entry *e)
                  (fd >= 0 && file_kind_of(fd, e->name, &why) == FILE_MBOX);
     if (fd >= 0)
         close(fd);
-    listing_close(&l);
     return holds;
 }
 
@@ -249,15 +248,13 @@ static int home_enter(struct tree *t, const struct listing *l, struct err_detail
 
 static int root_find(struct tree *t, struct err_detail *e)
 {
-    struct listing l;
+    AUTO(listing) l = {};
     t->root = path_open(t->s.config.from, O_RDONLY | O_DIRECTORY);
     if (t->root < 0 && errno == ELOOP)
         return source_link_refuse(&t->s.config, e);
     if (t->root < 0)
         return err_set(e, ERR_DENIED, "%s: cannot read the directory: run mailctl as root", t->shown);
-    int rc = listing_read(t->root, "", &l) == 0 && !maildir_detect(t->root, "", &l) ? home_enter(t, &l, e) : 0;
-    listing_close(&l);
-    return rc;
+    return listing_read(t->root, "", &l) == 0 && !maildir_detect(t->root, "", &l) ? home_enter(t, &l, e) : 0;
 }
 
 static bool has_mail(const struct tree *t)

@@ -334,11 +334,10 @@ static bool is_offlineimap(struct directory *d)
 {
     bool is_marked = false, has_message = false;
     for (size_t i = 0; i < 2 * d->listing.n && !has_message; i++) {
-        struct listing l;
+        AUTO(listing) l = {};
         listing_read(d->t->root, path_join(&d->scratch, d->listing.at[i / 2].name, i % 2 ? "new" : "cur"), &l);
         has_message = l.n > 0;
         is_marked = has_message && strstr(l.at[l.n - 1].name, ",FMD5=");
-        listing_close(&l);
     }
     return is_marked;
 }

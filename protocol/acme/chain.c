@@ -82,7 +82,7 @@ static void renewal_id_put(X509 *x, struct buf *out)
 
 bool acme_renewal_id(struct slice pem, char id_r[ACME_RENEWAL_ID_MAX], struct acme_certificate *c)
 {
-    struct buf id = {0};
+    AUTO_BUF id = {};
     BIO *in = BIO_new_mem_buf(pem.p, (int)pem.n);
     X509 *x = in ? PEM_read_bio_X509(in, NULL, NULL, NULL) : NULL;
     if (x) {
@@ -94,7 +94,6 @@ bool acme_renewal_id(struct slice pem, char id_r[ACME_RENEWAL_ID_MAX], struct ac
     if (n)
         memcpy(id_r, buf_slice(&id).p, n);
     id_r[n] = 0;
-    buf_close(&id);
     X509_free(x);
     BIO_free(in);
     ERR_clear_error();

@@ -109,14 +109,13 @@ int route_json_decode(struct slice body, json_t *args, struct err_detail *e)
     json_error_t error;
     if (has_too_many_values(body))
         return err_set(e, ERR_INVALID, "the body has more than %d JSON values", ROUTE_VALUES_MAX);
-    json_t *root = json_loadb((const char *)body.p, body.n, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error);
+    json_auto_t *root = json_loadb((const char *)body.p, body.n, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error);
     if (!root) {
         const char *quote = strstr(error.text, " near "); /* what follows may be a password */
         return err_set(e, ERR_INVALID, "the body is not valid JSON: line %d, column %d: %.*s", error.line, error.column,
                        (int)(quote ? (size_t)(quote - error.text) : strlen(error.text)), error.text);
     }
     int rc = json_is_object(root) ? json_object_update(args, root) : -1;
-    json_decref(root);
     return rc ? err_set(e, ERR_INVALID, "the body must be a JSON object") : 0;
 }
 

@@ -45,14 +45,13 @@ static bool host_normalize(char *host)
 
 static bool uri_read(struct slice uri, struct dmarc_destination *d_r)
 {
-    struct buf address = {0};
+    AUTO_BUF address = {};
     size_t mark = slice_find(uri, '!');
     *d_r = (struct dmarc_destination){.size_max = UINT64_MAX};
     bool valid = (mark == uri.n || size_read(slice_from(uri, mark + 1), &d_r->size_max)) &&
                  tls_report_mailbox(slice_first(uri, mark), &address) && buf_len(&address) <= DMARC_ADDRESS_MAX;
     if (valid)
         memcpy(d_r->address, address.base, buf_len(&address));
-    buf_close(&address);
     return valid && host_normalize(strchr(d_r->address, '@') + 1);
 }
 

@@ -367,11 +367,10 @@ bool imap_args_flags(struct imap_args *a, bool bare, struct imap_flags *flags_r)
         return imap_args_fail(a, "Missing (");
     if (list && imap_args_try(a, ')'))
         return true;
-    struct arena scratch = {0};
+    AUTO_ARENA scratch = {};
     struct keyword_lookup taken = {.arena = &scratch};
     while (take_flag(a, flags_r, &taken) && imap_args_try(a, ' '))
         ;
-    arena_close(&scratch);
     return a->error == NULL && (!list || imap_args_char(a, ')'));
 }
 

@@ -293,7 +293,7 @@ static bool is_delegated(const struct fetch_run *r, const struct fetch_item *ite
 /* Asks for what the first section begins with. */
 static void slot_ask(struct fetch_run *r, struct slot *s)
 {
-    struct section first = {0};
+    AUTO(section) first = {};
     uint64_t at, end;
     if (is_delegated(r, section_item(r->f, 0)))
         return;
@@ -301,7 +301,6 @@ static void slot_ask(struct fetch_run *r, struct slot *s)
     section_range(&first, &at, &end);
     if (at < end)
         (void)body_reader_at(&s->body, at, end);
-    section_close(&first);
 }
 
 static void slot_start(struct fetch_run *r, const struct mailbox_info *box, const struct message_info *m,

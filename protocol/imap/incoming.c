@@ -121,11 +121,9 @@ static const struct incoming_url *urls_copy(struct arena *to, const struct incom
 static uint32_t replaced_uid(struct imap *im, const struct imap_command *c, struct imap_span number)
 {
     struct imap_set set = {.spans = &number, .n = 1};
-    struct uid_set uids = {0};
+    AUTO(uid_set) uids = {};
     bool known = im->box != NULL && imap_set_resolve(&set, c->options & COMMAND_UID, &im->box->uids, NULL, &uids);
-    uint32_t uid = known && uids.n > 0 ? uids.ranges[0].first : 0;
-    uid_set_close(&uids);
-    return uid;
+    return known && uids.n > 0 ? uids.ranges[0].first : 0;
 }
 
 static void target_keep(struct imap *im, const struct imap_command *c, const struct append *p)

@@ -10,6 +10,7 @@
 #ifndef PROTOCOL_IMAP_INTERNAL_H
 #define PROTOCOL_IMAP_INTERNAL_H
 
+#include "base/auto.h"
 #include "base/task.h"
 #include "protocol/backend.h"
 #include "protocol/imap/args.h"

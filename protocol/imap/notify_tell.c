@@ -14,10 +14,8 @@ static unsigned events_of(const struct imap *im, const struct mailbox_info *m)
 /* Came messages, or went some? What else there is are flags, or a UIDVALIDITY. */
 static bool has_others(struct backend_view *v, const struct mailbox_info *m, const struct notify_change *c)
 {
-    struct uid_set gone = {0};
-    bool changed = m->uidnext > c->uidnext || v->ops->expunged(v, m->id, c->since, &gone) != 0 || gone.n > 0;
-    uid_set_close(&gone);
-    return changed;
+    AUTO(uid_set) gone = {};
+    return m->uidnext > c->uidnext || v->ops->expunged(v, m->id, c->since, &gone) != 0 || gone.n > 0;
 }
 
 static bool on_changed(void *arg, const struct message_info *m)

@@ -77,7 +77,7 @@ static void item_read(struct job *j, struct fetch_item *item)
 static void section_run(struct job *j, struct buf *result)
 {
     struct fetch_item item = {0};
-    struct section s = {0};
+    AUTO(section) s = {};
     struct slice piece = {0};
     item_read(j, &item);
     section_open(&s, &item, j->summary, j->size);
@@ -90,7 +90,6 @@ static void section_run(struct job *j, struct buf *result)
         buf_put_u8(result, 1);
         buf_append_slice(result, s.here);
     }
-    section_close(&s);
 }
 
 static void keys_read(struct job *j, struct search *s)
@@ -108,8 +107,8 @@ static void keys_read(struct job *j, struct search *s)
 
 static void search_run(struct job *j, struct buf *result)
 {
-    struct search s = {0};
-    struct search_look look = {0};
+    AUTO(search) s = {};
+    AUTO(search_look) look = {};
     struct slice piece = {0};
     uint64_t at = 0, end;
     keys_read(j, &s);
@@ -123,8 +122,6 @@ static void search_run(struct job *j, struct buf *result)
     } while (!look.body_read && search_look_wants(&look, &at, &end) && (piece = j->read(j->arg, at, end)).n > 0);
     for (const struct search_key *k = s.texts; k != NULL; k = k->text_next)
         buf_put_u8(result, search_look_has(&look, k));
-    search_look_close(&look);
-    search_close(&s);
 }
 
 void imap_parse_job(struct slice arguments, uint64_t size, imap_parse_read *read, void *arg, struct buf *result)

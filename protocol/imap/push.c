@@ -49,7 +49,7 @@ static bool has_any(const struct imap *im)
 static bool new_fetch(struct imap *im)
 {
     struct imap_box *box = im->box;
-    struct uid_set some = {0};
+    AUTO(uid_set) some = {};
     imap_uids_after(&box->uids, box->fetched, FETCH_PORTION, &some);
     box->fetched = imap_last(&some);
     uid_set_subtract(&some, &box->mine);
@@ -57,7 +57,6 @@ static bool new_fetch(struct imap *im)
     bool any = some.n > 0;
     if (any)
         imap_fetch_start(im, &some, imap_notify_atts(im));
-    uid_set_close(&some);
     return any;
 }
 

@@ -28,7 +28,7 @@ static void quota_write(struct imap *im, struct slice root, const struct quota_i
 static int root_find(struct imap *im, struct backend_view *v, struct slice root, uint64_t *account_r)
 {
     struct mailbox_info box;
-    struct buf inbox = {0};
+    AUTO_BUF inbox = {};
     *account_r = im->account;
     if (root.n == 0)
         return 0;
@@ -36,7 +36,6 @@ static int root_find(struct imap *im, struct backend_view *v, struct slice root,
     buf_append_str(&inbox, "/INBOX");
     int status = v->ops->mailbox_find(v, buf_slice(&inbox), &box);
     bool is = status == 0 && imap_rights_check(&box, RIGHT_READ) == 0 && slice_eq(imap_shared_root(box.name), root);
-    buf_close(&inbox);
     *account_r = is ? box.account : 0;
     return is ? 0 : ERR_NOTFOUND;
 }

@@ -46,7 +46,7 @@ static void store_cleanup(struct imap *im)
 /* "[MODIFIED 7,9]" with the numbers that the command used. An earlier UID STORE of the batch may have reported them as expunged. */
 static const char *modified_text(struct imap *im, const struct uid_set *modified)
 {
-    struct uid_set numbers = {0};
+    AUTO(uid_set) numbers = {};
     struct imap_cursor c;
     imap_cursor_init(&c, &im->box->uids, modified);
     while (!imap_uid_command(im) && imap_cursor_next(&c))
@@ -55,9 +55,7 @@ static const char *modified_text(struct imap *im, const struct uid_set *modified
     buf_append_str(&text, "OK [MODIFIED ");
     imap_write_set(&text, imap_uid_command(im) ? modified : &numbers);
     buf_append_str(&text, "] Conditional STORE failed for some messages");
-    const char *copy = arena_str(&im->arena, buf_slice(&text));
-    uid_set_close(&numbers);
-    return copy;
+    return arena_str(&im->arena, buf_slice(&text));
 }
 
 /* A .SILENT STORE must not hide a change that another client has made just before it (RFC 9051 6.4.6). Returns those of the

@@ -8,12 +8,11 @@ struct durable_wait {
 static bool has_expunges_since(struct imap *im, uint64_t modseq)
 {
     struct mailbox_info info;
-    struct uid_set uids = {0};
+    AUTO(uid_set) uids = {};
     struct backend_view *v = imap_view(im);
     bool has = v->ops->mailbox_get(v, im->box->id, &info) == 0 && info.highest_modseq > modseq &&
                (v->ops->expunged(v, im->box->id, modseq, &uids) != 0 || uids.n > 0);
     v->ops->close(v);
-    uid_set_close(&uids);
     return has;
 }
 

@@ -221,13 +221,12 @@ static void look(struct imap *im, struct search_update *u)
 
 static void numbers_write(struct imap *im, const struct search_update *u, const struct uid_set *uids)
 {
-    struct uid_set numbers = {0};
+    AUTO(uid_set) numbers = {};
     struct imap_cursor c;
     imap_cursor_init(&c, &im->box->uids, uids);
     while (!u->uid && imap_cursor_next(&c))
         uid_set_add(&numbers, c.seq, c.seq);
     imap_write_set(&im->s.out, u->uid ? uids : &numbers);
-    uid_set_close(&numbers);
 }
 
 /* A portion of `from`, which gets less. 4.3.3, 4.3.4; position 0: where they belong. */
@@ -243,7 +242,7 @@ static void portion_tell(struct imap *im, const struct search_update *u, const c
 
 static void result_tell(struct imap *im, struct search_update *u)
 {
-    struct uid_set some = {0};
+    AUTO(uid_set) some = {};
     if (u->removed.n > 0) {
         portion_tell(im, u, "REMOVEFROM", &u->removed, &some);
         uid_set_subtract(&u->found, &some);
@@ -251,7 +250,6 @@ static void result_tell(struct imap *im, struct search_update *u)
         portion_tell(im, u, "ADDTO", &u->add, &some);
         uid_set_add_many(&u->found, some.ranges, some.n);
     }
-    uid_set_close(&some);
 }
 
 bool imap_updates_leave(struct imap *im)

@@ -94,7 +94,7 @@ static bool on_new(void *arg, const struct message_info *m)
 
 static void added_find(struct imap_box *box, struct backend_view *v)
 {
-    struct uid_set now = {0};
+    AUTO(uid_set) now = {};
     uint32_t top = box->uids.n ? box->uids.ranges[box->uids.n - 1].last : 0;
     box->new_n = 0;
     if (top < UINT32_MAX)
@@ -107,7 +107,6 @@ static void added_find(struct imap_box *box, struct backend_view *v)
     for (size_t i = 0; i < now.n; i++)
         if (now.ranges[i].last > top)
             uid_set_add(&box->uids, now.ranges[i].first > top ? now.ranges[i].first : top + 1, now.ranges[i].last);
-    uid_set_close(&now);
 }
 
 static void gone_find(struct imap_box *box, struct backend_view *v)
@@ -205,7 +204,7 @@ static bool is_news(const struct imap *im, const struct imap_change *m)
 
 static void tell_flags(struct imap *im, const struct imap_changes *all, const struct mailbox_info *info)
 {
-    struct uid_set news = {0};
+    AUTO(uid_set) news = {};
     struct imap_cursor c;
     for (size_t i = 0; i < all->n; i++)
         if (is_news(im, &all->at[i]))
@@ -222,7 +221,6 @@ static void tell_flags(struct imap *im, const struct imap_changes *all, const st
             buf_printf(&im->s.out, " MODSEQ (%llu)", (unsigned long long)m->modseq);
         buf_append_str(&im->s.out, ")\r\n");
     }
-    uid_set_close(&news);
 }
 
 static void flags_step(struct imap *im, struct backend_view *v, const struct mailbox_info *info)

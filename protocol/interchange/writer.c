@@ -98,7 +98,7 @@ void interchange_write_end(struct interchange_writer *w, struct buf *out)
 size_t interchange_write_page(struct interchange_writer *w, const json_t *page, struct buf *out)
 {
     const json_t *items = json_object_get(page, "items");
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (!dialect(w))
         w->format = json_get_bool(page, "contacts") ? WRITE_VCF : WRITE_ICS;
     if (json_get_bool(page, "first") && !w->is_one_file)
@@ -109,6 +109,5 @@ size_t interchange_write_page(struct interchange_writer *w, const json_t *page, 
     }
     if (json_get_bool(page, "last") && !w->is_one_file)
         interchange_write_end(w, out);
-    buf_close(&text);
     return json_array_size(items);
 }

@@ -48,7 +48,7 @@ static size_t warning_length(const struct ical_node *title)
 struct itip_meeting *itip_warning_add(struct itip *t, const struct itip_meeting *m, enum itip_language language)
 {
     struct ical_node *top = ical_clone(t->arena, m->top);
-    struct buf value = {0};
+    AUTO_BUF value = {};
     ICAL_EACH_ENTRY(entry, top) {
         const struct ical_node *title = ical_property(entry, "SUMMARY");
         buf_set(&value, slice_str(warnings[language]));
@@ -57,7 +57,6 @@ struct itip_meeting *itip_warning_add(struct itip *t, const struct itip_meeting 
         ical_remove_all(entry, "SUMMARY"); /* with any second title, or parameter, that a client might prefer */
         ical_add(entry, "SUMMARY", buf_slice(&value));
     }
-    buf_close(&value);
     return itip_open(t, top);
 }
 

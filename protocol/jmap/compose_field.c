@@ -44,7 +44,7 @@ static bool has_long_line(struct slice lines)
 
 static bool raw_write(struct slice name, const json_t *value, struct buf *out)
 {
-    struct buf field = {0};
+    AUTO_BUF field = {};
     size_t from = buf_len(out);
     if (!json_is_string(value) || !raw_is_one_field(json_slice(value)))
         return false;
@@ -53,7 +53,6 @@ static bool raw_write(struct slice name, const json_t *value, struct buf *out)
     buf_append_slice(&field, json_slice(value));
     buf_append_str(&field, "\r\n");
     header_fold(buf_slice(&field), out);
-    buf_close(&field);
     bool is_folded = !has_long_line(slice_from(buf_slice(out), from));
     if (!is_folded)
         buf_truncate(out, from);

@@ -49,10 +49,10 @@ bool jmap_message_options_parse(struct jmap_call *c, const json_t *wanted, struc
         options_r->value_lists |= JMAP_HTML_BODY;
     if (jmap_arg_true(c, "fetchAllBodyValues"))
         options_r->value_lists |= JMAP_TEXT_BODY | JMAP_HTML_BODY | JMAP_ATTACHMENTS;
-    json_t *set = jmap_arg(c, "bodyProperties") ? jmap_wanted_parse(c, "bodyProperties", jmap_part_properties) : NULL;
+    json_auto_t *set =
+        jmap_arg(c, "bodyProperties") ? jmap_wanted_parse(c, "bodyProperties", jmap_part_properties) : NULL;
     if (set && header_properties_check(c, set))
         options_r->body_properties = names_copy(c, set);
-    json_decref(set);
     return !jmap_failed(c) && header_properties_check(c, wanted);
 }
 

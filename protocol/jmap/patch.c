@@ -40,7 +40,7 @@ static const char *key_next(struct slice *path, bool lower, struct buf *token)
 static bool path_apply(const struct jmap_call *c, const struct jmap_field *fields, json_t *record, struct slice path,
                        const json_t *value)
 {
-    struct buf token = {0};
+    AUTO_BUF token = {};
     const char *key = key_next(&path, false, &token);
     const struct jmap_field *field = jmap_field_find(fields, key);
     json_t *parent = record;
@@ -55,7 +55,6 @@ static bool path_apply(const struct jmap_call *c, const struct jmap_field *field
         json_object_del(parent, key);
     else
         json_object_set_new(parent, key, initial ? initial : json_deep_copy(value));
-    buf_close(&token);
     return json_is_object(parent);
 }
 

@@ -10,7 +10,7 @@ static json_t *items_evaluate(const json_t *array, struct slice path)
 {
     json_t *all = json_array();
     for (size_t i = 0; i < json_array_size(array); i++) {
-        json_t *one = evaluate(json_array_get(array, i), path);
+        json_auto_t *one = evaluate(json_array_get(array, i), path);
         if (!one) {
             json_decref(all);
             return NULL;
@@ -19,7 +19,6 @@ static json_t *items_evaluate(const json_t *array, struct slice path)
             json_array_extend(all, one);
         else
             json_array_append(all, one);
-        json_decref(one);
     }
     return all;
 }
@@ -83,23 +82,22 @@ static bool argument_resolve(struct jmap_call *c, const char *key, json_t *resol
         return jmap_fail(c, "invalidArguments", "both %s and %s are given", key, key + 1);
     if (json_object_size(resolved) == JMAP_REFERENCES_MAX)
         return jmap_fail(c, "invalidResultReference", "a call may have %d references", JMAP_REFERENCES_MAX);
-    json_t *value = reference_evaluate(c, key, json_object_get(c->args, key));
+    json_auto_t *value = reference_evaluate(c, key, json_object_get(c->args, key));
     if (value && jmap_result_count(c, value))
         json_object_set_new(resolved, key + 1, json_deep_copy(value));
-    json_decref(value);
     c->counted = 0;
     return !jmap_failed(c);
 }
 
 bool jmap_references_resolve(struct jmap_call *c)
 {
-    json_t *resolved = json_object(), *value;
+    json_auto_t *resolved = json_object();
+    json_t *value;
     const char *key;
     void *next;
     json_object_foreach_safe(c->args, next, key, value)
         if (key[0] == '#' && (!argument_resolve(c, key, resolved) || json_object_del(c->args, key) != 0))
             break;
     json_object_update(c->args, resolved);
-    json_decref(resolved);
     return !jmap_failed(c);
 }

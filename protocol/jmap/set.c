@@ -219,9 +219,8 @@ static void record_destroy(struct set *s, const char *id)
     struct jmap_change *change = change_of_id(s, JMAP_DESTROYED, id);
     if (!change)
         return;
-    json_t *wanted = json_object();
+    json_auto_t *wanted = json_object();
     (void)old_read(s, change, wanted);
-    json_decref(wanted);
     change_run(s, change, s->call->type->destroy);
 }
 

@@ -55,7 +55,7 @@ void vapid_claims(struct slice url, struct slice domain, int64_t expires_s, stru
 
 void vapid_authorization(const uint8_t seed[VAPID_SEED_SIZE], struct slice claims, struct buf *out)
 {
-    struct buf signature = {0};
+    AUTO_BUF signature = {};
     EVP_PKEY *key = key_new(seed);
     buf_append_str(out, "vapid t=");
     size_t token_at = buf_len(out);
@@ -67,6 +67,5 @@ void vapid_authorization(const uint8_t seed[VAPID_SEED_SIZE], struct slice claim
     base64url_encode(buf_slice(&signature), out);
     buf_append_str(out, ", k=");
     point_write(key, out);
-    buf_close(&signature);
     EVP_PKEY_free(key);
 }

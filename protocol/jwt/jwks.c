@@ -37,9 +37,8 @@ static size_t bytes_read(const json_t *jwk, const char *name, struct buf *out)
 
 static BIGNUM *number_read(const json_t *jwk, const char *name, int bits_min, int bits_max)
 {
-    struct buf bytes = {0};
+    AUTO_BUF bytes = {};
     BIGNUM *n = bytes_read(jwk, name, &bytes) ? BN_bin2bn(buf_slice(&bytes).p, (int)buf_len(&bytes), NULL) : NULL;
-    buf_close(&bytes);
     if (n && BN_is_odd(n) && BN_num_bits(n) >= bits_min && BN_num_bits(n) <= bits_max)
         return n;
     BN_free(n);

@@ -324,10 +324,9 @@ void mime_content_field(struct mime_content *c, struct slice lines)
     const struct field *field = field_find(f.name);
     if (!field || (field->of_message && !c->is_message))
         return;
-    struct buf line = {0};
+    AUTO_BUF line = {};
     header_unfold(f.value, &line);
     field_read(c, field, buf_len(&line) ? buf_slice(&line) : slice_make("", 0));
-    buf_close(&line);
     arena_reset(&c->b->scratch);
 }
 

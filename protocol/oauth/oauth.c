@@ -1,6 +1,7 @@
 /* OAuth 2.0 credentials files, token requests and token responses. Pure. */
 #include "protocol/oauth/oauth.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/escape.h"
 #include "base/hash.h"
@@ -144,11 +145,10 @@ int oauth_credentials_parse(struct slice text, struct oauth_credentials *credent
         text = slice_from(text, 3);
     if (!slice_istarts(space_trim(text), SLICE_LITERAL("{")))
         return given_parse(space_trim(text), credentials_r, e);
-    json_t *file = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
+    json_auto_t *file = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     if (!file)
         return err_set(e, ERR_INVALID, "invalid JSON in line %d, column %d", error.line, error.column);
     int rc = object_parse(file, credentials_r, e);
-    json_decref(file);
     if (rc)
         oauth_credentials_close(credentials_r);
     return rc;
@@ -186,7 +186,7 @@ static void jwt_part_write(json_t *object, struct buf *out)
 
 static int assertion_write(const struct oauth_credentials *c, const char *user, int64_t now_ms, struct buf *out)
 {
-    struct buf signature = {0};
+    AUTO_SECRET signature = {};
     const size_t start = buf_len(out);
     const json_int_t issued = now_ms / 1000 - CLOCK_SKEW_S;
     json_t *claims = json_pack("{s:s, s:s, s:s, s:s, s:I, s:I}", "iss", c->client, "sub", user, "scope",
@@ -201,7 +201,6 @@ static int assertion_write(const struct oauth_credentials *c, const char *user, 
     sign_make(c->key, digest.b, &signature);
     buf_append_byte(out, '.');
     base64url_encode(buf_slice(&signature), out);
-    buf_wipe(&signature);
     return 0;
 }
 
@@ -222,10 +221,9 @@ int oauth_request_write(const struct oauth_credentials *c, const char *user, int
 
 void oauth_xoauth2_write(const char *user, struct slice token, struct buf *out)
 {
-    struct buf plain = {0};
+    AUTO_SECRET plain = {};
     buf_printf(&plain, "user=%s\001auth=Bearer %.*s\001\001", user, (int)token.n, (const char *)token.p);
     base64_encode(buf_slice(&plain), out);
-    buf_wipe(&plain);
 }
 
 /* ---- responses ---- */

@@ -120,7 +120,7 @@ static bool is_wanted(const struct report_query *q, const struct report *r)
 /* The sender is part of the identity, so that nobody can suppress a report by sending its ID first. */
 static bool is_repeated(struct report_summary *s, const struct report *r, const char *sender, bool counted)
 {
-    struct buf identity = {0};
+    AUTO_BUF identity = {};
     char key[BODY_HASH_SIZE + 1];
     const char *domain = r->type == REPORT_TLS ? r->records[0].domain : r->domain;
     buf_printf(&identity, "%d %d %lld", (int)r->type, counted, (long long)r->begin_s);
@@ -129,7 +129,6 @@ static bool is_repeated(struct report_summary *s, const struct report *r, const 
     buf_put_bytes(&identity, slice_str(r->id));
     buf_put_bytes(&identity, slice_str(domain));
     struct body_hash hash = body_hash_of(buf_slice(&identity));
-    buf_close(&identity);
     hex_encode(slice_make(hash.b, BODY_HASH_SIZE / 2), key);
     bool repeated = json_object_get(s->seen, key) != NULL;
     json_object_set_new_nocheck(s->seen, key, json_true());

@@ -41,7 +41,7 @@ bool sieve_encoded_characters_decode(struct sieve_compiler *c, struct sieve_posi
     const struct slice hex = SLICE_LITERAL("${hex:"), unicode = SLICE_LITERAL("${unicode:");
     if (slice_find(*text, '$') == text->n)
         return true;
-    struct buf out = {0};
+    AUTO_BUF out = {};
     bool invalid = false;
     for (struct slice rest = *text; rest.n > 0 && !invalid;) {
         size_t prefix = slice_istarts(rest, hex) ? hex.n : slice_istarts(rest, unicode) ? unicode.n : 0;
@@ -55,6 +55,5 @@ bool sieve_encoded_characters_decode(struct sieve_compiler *c, struct sieve_posi
         rest = slice_from(rest, n ? prefix + n : 1);
     }
     *text = arena_copy(&c->temporary, buf_slice(&out));
-    buf_close(&out);
     return !invalid || sieve_compile_fail(c, at, "${unicode:...} must be in the range 0-D7FF or E000-10FFFF");
 }

@@ -101,7 +101,7 @@ static void part_headers_limit(struct sieve_message *m)
 /* Without a valid summary, the message is one text part. */
 static void parts_load(struct sieve_message *m, struct slice summary, uint64_t header_n)
 {
-    struct buf parts = {0};
+    AUTO_BUF parts = {};
     struct reader r;
 
     mime_summary_open(summary, &r);
@@ -120,7 +120,6 @@ static void parts_load(struct sieve_message *m, struct slice summary, uint64_t h
     m->parts = arena_alloc(&m->cache->arena, buf_len(&parts));
     ENSURE(parts.base != NULL);
     memcpy(m->parts, buf_slice(&parts).p, buf_len(&parts));
-    buf_close(&parts);
     m->parts[0].header = &m->header;
     part_headers_limit(m);
 }

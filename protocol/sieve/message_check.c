@@ -25,11 +25,10 @@ static struct mime_value content_type_parse(const struct sieve_header *h, struct
 {
     struct sieve_fields fields = sieve_header_fields(h, SLICE_LITERAL("content-type"));
     for (size_t i = 0; i < fields.n; i++) {
-        struct buf line = {0};
+        AUTO_BUF line = {};
         struct mime_value v;
         header_unfold(fields.v[i]->source.value, &line);
         mime_value_parse(arena_copy(a, buf_slice(&line)), a, &v);
-        buf_close(&line);
         if (type_of(&v).n > 0 && type_of(&v).n + 1 < v.token.n)
             return v;
     }

@@ -157,10 +157,9 @@ static enum sieve_outcome notify_run(struct sieve_run *run, const struct sieve_o
 
 static bool method_valid(struct sieve_run *run, struct slice uri)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct sieve_notify n = {0};
     int err = sieve_mailto_parse(uri, &arena, &n, NULL);
-    arena_close(&arena);
     sieve_charge(run, URI_STEPS + uri.n);
     return err == 0;
 }

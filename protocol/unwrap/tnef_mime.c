@@ -173,10 +173,9 @@ static bool message_write(struct converter *c, const struct tnef_item *items, si
 
 static bool stream_convert(struct slice stream, struct converter c)
 {
-    struct buf items = {0};
+    AUTO_BUF items = {};
     bool is_written = tnef_read(stream, &items) && message_write(&c, (const struct tnef_item *)items.base,
                                                                  buf_len(&items) / sizeof(struct tnef_item));
-    buf_close(&items);
     arena_close(&c.texts);
     return is_written;
 }

@@ -34,14 +34,12 @@ static int etag_get(const struct dav_get *g)
 /* Without the listing of a report, which prepares the data, it comes whole. */
 static int data_get(const struct dav_get *g)
 {
-    struct buf data = {0};
+    AUTO_BUF data = {};
     if (g->asked)
         dav_item_record(g->request, g->resource);
     if (!g->asked || g->resource->data.n)
         return text_put(g, g->resource->data);
-    int status = dav_item_read(g->request, g->resource, &data) == 0 ? text_put(g, buf_slice(&data)) : 500;
-    buf_close(&data);
-    return status;
+    return dav_item_read(g->request, g->resource, &data) == 0 ? text_put(g, buf_slice(&data)) : 500;
 }
 
 static int length_get(const struct dav_get *g)

@@ -102,10 +102,9 @@ bool dav_listing_is_full(const struct dav_listing *l)
 /* Empty if it cannot be read; the property then reports that. */
 static struct slice data_load(struct dav_listing *l, struct dav_resource *item)
 {
-    struct buf data = {0};
+    AUTO_BUF data = {};
     if (!item->data.n && dav_item_read(l->request, item, &data) == 0)
         item->data = arena_copy(&l->scratch, buf_slice(&data));
-    buf_close(&data);
     return item->data;
 }
 

@@ -80,14 +80,13 @@ int dav_property_get(const struct dav_get *g, const char *name)
 
 struct slice dav_property_text(struct dav_request *r, const struct dav_resource *resource, const char *name)
 {
-    struct buf element = {0};
+    AUTO_BUF element = {};
     const struct xml_node *root = NULL;
     xml_put_open(&element, "v");
     int status = dav_property_get(&(struct dav_get){r, resource, NULL, &element}, name);
     xml_put_close(&element, "v");
     if (status == 200)
         (void)xml_parse(buf_slice(&element), r->arena, &root);
-    buf_close(&element);
     return xml_value(root);
 }
 

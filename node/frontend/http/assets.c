@@ -146,11 +146,10 @@ static const struct file *manual_find(const struct assets_handler *a, struct sli
     const struct slice prefix = SLICE_LITERAL("/manual/");
     if (!(a->surfaces & MANUAL_SURFACES) || !slice_eq(slice_first(path, prefix.n), prefix))
         return NULL;
-    struct buf name = {0};
+    AUTO_BUF name = {};
     buf_append_str(&name, "docs/");
     buf_append_slice(&name, slice_from(path, prefix.n));
     bool exists = file_find(buf_slice(&name)) != NULL;
-    buf_close(&name);
     return exists ? file_find(SLICE_LITERAL("manual/index.html")) : NULL;
 }
 

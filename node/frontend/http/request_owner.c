@@ -1,5 +1,6 @@
 #include "node/frontend/http/request_owner.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/json.h"
 #include "node/identity/auth/routed_secret.h"
@@ -65,8 +66,8 @@ static void by_cookie(struct owner_search *o, const struct http_request *r, stru
 static void by_basic(struct owner_search *o, struct slice encoded, struct buf *credentials)
 {
     char user[ADDRESS_TEXT_MAX];
-    struct buf given = {0};
-    struct buf completed = {0};
+    AUTO_SECRET given = {};
+    AUTO_SECRET completed = {};
     if (base64_decode(encoded, HTTP_HEAD_MAX, &given) == 0) {
         size_t colon = slice_find(buf_slice(&given), ':');
         owner_search_login(o, slice_first(buf_slice(&given), colon), user);
@@ -76,8 +77,6 @@ static void by_basic(struct owner_search *o, struct slice encoded, struct buf *c
         base64_encode(buf_slice(&completed), credentials);
         buf_append_str(credentials, "\r\n");
     }
-    buf_wipe(&given);
-    buf_wipe(&completed);
 }
 
 static json_t *parameters_decode(const struct anonymous *endpoint, const struct http_request *r, struct slice body)

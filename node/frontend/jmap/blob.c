@@ -143,7 +143,7 @@ static int pieces_read(struct jmap_call *c, const struct jmap_blob *blob, uint64
 {
     if (jmap_blob_id_wrapper_depth(&blob->id) > 0)
         return jmap_unwrapped_read(c, blob, take, arg);
-    struct jmap_blob_decoder decoder;
+    AUTO(jmap_blob_decoder) decoder;
     AUTO_BUF decoded = {};
     uint64_t at = blob->id.layer_n ? blob->id.layers[0].at : 0, left = 0;
     bool is_plain = jmap_blob_size(blob, &left), wants_more = true;
@@ -164,7 +164,6 @@ static int pieces_read(struct jmap_call *c, const struct jmap_blob *blob, uint64
         wants_more = piece.n == 0 || take(arg, piece);
         bytes_unref(&get.body);
     }
-    jmap_blob_decoder_close(&decoder);
     return rc;
 }
 

@@ -108,7 +108,7 @@ static struct email_entry *emails_list(const struct email_filter *f, const struc
 {
     struct jmap_call *c = f->call;
     struct email_entry *entries = arena_alloc(&c->arena, (2 * l->n + 1) * sizeof *entries);
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct store_email e;
     *n_r = 0;
     for (size_t i = 0; i < 2 * l->n && jmap_yield(c); i++) {
@@ -117,7 +117,6 @@ static struct email_entry *emails_list(const struct email_filter *f, const struc
             entries[(*n_r)++] = (struct email_entry){e.handle, e.thread, e.received_ms};
         arena_reset(&a);
     }
-    arena_close(&a);
     qsort(entries, *n_r, sizeof *entries, store_email_entry_order);
     return entries;
 }

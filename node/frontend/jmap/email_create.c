@@ -89,10 +89,9 @@ void jmap_email_create(struct jmap_call *c, struct jmap_change *change)
     const char *user = jmap_user_address(c), *at = strrchr(user, '@');
     struct jmap_draft_origin origin = {.now_ms = replication_clock_ms(jmap_services(c)->replication),
                                        .domain = slice_str(at ? at + 1 : user)};
-    struct jmap_draft draft;
+    AUTO(jmap_draft) draft;
     random_bytes(origin.random, sizeof origin.random);
     change->error = jmap_draft_plan(&draft, change->values, &origin);
     if (!change->error && jmap_email_create_begin(c, change))
         draft_write(c, change, &draft);
-    jmap_draft_close(&draft);
 }

@@ -108,16 +108,14 @@ bool keyword_test_holds(struct jmap_call *c, struct keyword_test *t, const struc
 
 static bool has_file_named(struct jmap_call *c, struct slice summary, struct slice text)
 {
-    struct jmap_parts parts;
-    struct buf name = {0};
+    AUTO(jmap_parts) parts;
+    AUTO_BUF name = {};
     bool has = false;
     jmap_parts_init(&parts, summary);
     for (unsigned i = 0; i < parts.n && !has && jmap_yield(c); i++) {
         buf_clear(&name);
         has = jmap_part_name(&parts.at[i], &name) && jmap_text_has(buf_slice(&name), text);
     }
-    buf_close(&name);
-    jmap_parts_close(&parts);
     return has;
 }
 

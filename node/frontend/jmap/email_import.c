@@ -48,7 +48,7 @@ static bool import_refuse(struct jmap_call *c, struct jmap_change *change, int s
 static void repaired_import(struct jmap_call *c, struct jmap_change *change, const struct jmap_blob *blob,
                             bool is_binary)
 {
-    struct jmap_incoming message;
+    AUTO(jmap_incoming) message;
     int rc = jmap_incoming_begin(c, is_binary ? MIME_REPAIR_LITERAL8 : 0, &message);
     if (rc == 0)
         rc = jmap_blob_read(c, blob, jmap_incoming_feed, &message);
@@ -56,7 +56,6 @@ static void repaired_import(struct jmap_call *c, struct jmap_change *change, con
         rc = jmap_incoming_end(&message, is_binary);
     if (import_refuse(c, change, rc))
         jmap_email_create_write(c, change, &message.body);
-    jmap_incoming_close(&message);
 }
 
 static void email_import(struct jmap_call *c, struct jmap_change *change)

@@ -287,13 +287,12 @@ static void sort(struct query *q)
 {
     struct email_state state = {0};
     store_email_state(jmap_view(q->call), jmap_account(q->call), EMAIL_TYPE_EMAIL, &state);
-    struct bytes *results = results_get(q, &state);
+    AUTO_BYTES results = results_get(q, &state);
     struct reader handles = {.in = slice_from(bytes_slice(results), sizeof state.text)};
     q->frame->has_total = true;
     q->frame->total = handles.in.n / sizeof(uint64_t);
     for (uint64_t i = 0; i < q->frame->total && handle_add(q, read_u64(&handles)) && jmap_yield(q->call); i++)
         continue;
-    bytes_unref(&results);
 }
 
 /* ---- /query ---- */
@@ -310,7 +309,7 @@ static void total_look_up(struct query *q)
 
 void jmap_email_query(struct jmap_call *c, struct jmap_query *frame)
 {
-    struct query q;
+    AUTO(query) q;
     bool is_valid = query_init(&q, c, frame);
     q.frame = frame;
     if (is_valid && q.is_streamed) {
@@ -322,7 +321,6 @@ void jmap_email_query(struct jmap_call *c, struct jmap_query *frame)
     } else if (is_valid) {
         sort(&q);
     }
-    query_close(&q);
 }
 
 /* ---- /queryChanges ----
@@ -380,7 +378,7 @@ static void change_revisit(struct query *q, const struct email_change *change, s
 
 bool jmap_email_query_affected(struct jmap_call *c, const struct jmap_query *frame, struct jmap_changes *changes)
 {
-    struct query q;
+    AUTO(query) q;
     struct email_changes stored = {0};
     struct horizon *h = c->data = arena_alloc(&c->arena, sizeof *h);
     *h = (struct horizon){INT64_MAX, INT64_MIN};
@@ -391,6 +389,5 @@ bool jmap_email_query_affected(struct jmap_call *c, const struct jmap_query *fra
         change_revisit(&q, &stored.at[i], changes);
         is_known = json_object_size(changes->ids) <= JMAP_CHANGES_MAX && jmap_yield(c);
     }
-    query_close(&q);
     return is_known;
 }

@@ -21,7 +21,7 @@ struct reading {
 
 const char *jmap_address_parse(struct arena *a, struct slice text)
 {
-    struct buf bracketed = {0};
+    AUTO_BUF bracketed = {};
     struct smtp_path path;
     size_t used = 0;
     buf_append_byte(&bracketed, '<');
@@ -29,7 +29,6 @@ const char *jmap_address_parse(struct arena *a, struct slice text)
     buf_append_byte(&bracketed, '>');
     bool is_valid = smtp_path_parse(buf_slice(&bracketed), SMTP_PATH_RETURN, &path, &used) == SMTP_PATH_OK &&
                     used == buf_len(&bracketed) && path.n > 0;
-    buf_close(&bracketed);
     return is_valid ? arena_str(a, slice_make(path.address, path.n)) : NULL;
 }
 

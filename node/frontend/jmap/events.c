@@ -119,7 +119,7 @@ static void watch_compare(struct stream *s, struct store_view *v, struct watch *
 /* Adds the states that the client lacks. False: the store cannot be read now. */
 static bool states_compare(struct stream *s, json_t *changed)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->worker->services->store, &v) != 0)
         return false;
     store_view_as(v, s->credential.account);
@@ -131,7 +131,6 @@ static bool states_compare(struct stream *s, json_t *changed)
             watch_compare(s, v, w, changed);
         w->has_changed = is_relisted; /* a new listener misses what was committed since the view opened */
     }
-    store_view_close(&v);
     s->has_changed = is_relisted;
     s->names_changed = false;
     return true;
@@ -160,11 +159,10 @@ static void state_send(struct stream *s, json_t *changed)
 {
     struct buf text = {0};
     char id[EVENT_ID_SIZE];
-    json_t *data = json_pack("{s:s, s:O}", "@type", "StateChange", "changed", changed);
+    json_auto_t *data = json_pack("{s:s, s:O}", "@type", "StateChange", "changed", changed);
     buf_printf(&text, "event: state\nid: %s\ndata: ", event_id(s, id));
     jmap_json_write(data, &text);
     buf_append_str(&text, "\n\n");
-    json_decref(data);
     text_send(s, &text);
     counter_add(s->server->events, 1);
 }

@@ -6,6 +6,7 @@
 #ifndef NODE_JMAP_METHOD_H
 #define NODE_JMAP_METHOD_H
 
+#include "base/auto.h"
 #include "node/frontend/jmap/methods.h"
 #include "node/frontend/jmap/public_id.h"
 #include "node/frontend/request/request.h"

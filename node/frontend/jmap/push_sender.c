@@ -407,8 +407,7 @@ static void tick(uv_timer_t *timer)
         is_on = work(s, v, buf_slice(&changed));
     else
         s->sweep_ms = 0;
-    if (v)
-        store_view_close(&v);
+    store_view_close(&v);
     buf_close(&changed);
     buf_close(&verifying);
     if (!uv_is_closing((uv_handle_t *)timer))

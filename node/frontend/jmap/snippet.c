@@ -150,7 +150,7 @@ static void snippets_respond(struct jmap_call *c, const struct terms *t, const j
 
 void jmap_snippet_get(struct jmap_call *c)
 {
-    struct email_filter filter = {0};
+    AUTO(email_filter) filter = {};
     struct terms terms = {0};
     if (!jmap_args_check(c, args, NULL) || !jmap_filter_check(c, jmap_arg(c, "filter"), jmap_email_conditions))
         return;
@@ -160,7 +160,6 @@ void jmap_snippet_get(struct jmap_call *c)
         terms_collect(jmap_arg(c, "filter"), false, &terms);
         snippets_respond(c, &terms, jmap_arg(c, "emailIds"));
     }
-    email_filter_close(&filter);
     buf_close(&terms.subject);
     buf_close(&terms.body);
 }

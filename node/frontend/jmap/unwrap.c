@@ -91,9 +91,8 @@ static struct bytes *content_make(struct jmap_call *c, struct jmap_blob wrapper)
 static struct bytes *content_get(struct jmap_call *c, const struct jmap_blob *wrapper)
 {
     struct lru *cache = &jmap_context_of(c)->server->unwrapper->contents;
-    json_t *id = jmap_blob_id_json(&wrapper->id);
+    json_auto_t *id = jmap_blob_id_json(&wrapper->id);
     const struct lru_key key = {.name = body_hash_of(json_slice(id))};
-    json_decref(id);
     struct bytes *content = lru_get(cache, key, NULL);
     if (!content && (content = content_make(c, *wrapper)) != NULL)
         lru_add(cache, key, content, content->n);
@@ -121,7 +120,7 @@ static struct slice range_hold(struct jmap_call *c, struct bytes **content, stru
 static void range_decode(struct jmap_call *c, const struct jmap_blob_id *id, struct slice range,
                          bool (*take)(void *arg, struct slice piece), void *arg)
 {
-    struct jmap_blob_decoder decoder;
+    AUTO(jmap_blob_decoder) decoder;
     AUTO_BUF decoded = {};
     jmap_blob_decoder_init(&decoder, id);
     for (; range.n > 0 && jmap_yield(c); range = slice_from(range, PIECE_BYTES)) {
@@ -130,7 +129,6 @@ static void range_decode(struct jmap_call *c, const struct jmap_blob_id *id, str
         if (buf_len(&decoded) > 0 && !take(arg, buf_slice(&decoded)))
             break;
     }
-    jmap_blob_decoder_close(&decoder);
 }
 
 int jmap_unwrapped_read(struct jmap_call *c, const struct jmap_blob *blob, bool (*take)(void *arg, struct slice piece),
@@ -140,13 +138,12 @@ int jmap_unwrapped_read(struct jmap_call *c, const struct jmap_blob *blob, bool 
     wrapper.id.layer_n = jmap_blob_id_wrapper_depth(&blob->id);
     struct jmap_blob_id inner = {.layer_n = blob->id.layer_n - wrapper.id.layer_n};
     memcpy(inner.layers, blob->id.layers + wrapper.id.layer_n, inner.layer_n * sizeof *inner.layers);
-    struct bytes *content = content_get(c, &wrapper);
+    AUTO_BYTES content = content_get(c, &wrapper);
     struct slice range = bytes_slice(content);
     bool is_found = range.n > 0 && (uint64_t)inner.layers[0].at + inner.layers[0].n <= range.n;
     if (inner.layer_n > 0)
         range = slice_first(slice_from(range, inner.layers[0].at), inner.layers[0].n);
     if (is_found)
         range_decode(c, &inner, range_hold(c, &content, range), take, arg);
-    bytes_unref(&content);
     return jmap_failed(c) ? ERR_CANCELED : is_found ? 0 : ERR_NOTFOUND;
 }

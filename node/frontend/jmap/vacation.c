@@ -151,7 +151,7 @@ static bool reply_make(struct jmap_call *c, struct jmap_change *change, const js
 static int saved_write(struct jmap_call *c, const json_t *record, struct slice before)
 {
     Merlion__Command command;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     jmap_json_write(record, &text);
     Merlion__AttributesSet *set = attributes_command(&c->arena, &command);
     attribute_change_expect(&c->arena,
@@ -159,7 +159,6 @@ static int saved_write(struct jmap_call *c, const json_t *record, struct slice b
                                                    SLICE_LITERAL(SAVED_ATTRIBUTE), buf_slice(&text)),
                             before);
     int status = buf_len(&text) > ATTRIBUTE_VALUE_MAX ? ERR_TOOBIG : jmap_propose(c, &command);
-    buf_close(&text);
     if (status == ERR_CONFLICT && jmap_arg(c, "ifInState"))
         jmap_fail(c, "stateMismatch", "ifInState is not the present state");
     return status;

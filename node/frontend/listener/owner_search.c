@@ -69,11 +69,9 @@ static struct slice claimed_domain(struct owner_search *o, struct store_view *v,
 void owner_search_token(struct owner_search *o, struct slice token)
 {
     struct jwt jwt = {0};
-    struct store_view *v;
-    if (jwt_parse(token, &jwt) == 0 && store_view_open(services_of(o)->store, &v) == 0) {
+    AUTO_VIEW v = nullptr;
+    if (jwt_parse(token, &jwt) == 0 && store_view_open(services_of(o)->store, &v) == 0)
         owner_search_name(o, claimed_domain(o, v, jwt.claims));
-        store_view_close(&v);
-    }
     jwt_close(&jwt);
 }
 
@@ -89,11 +87,9 @@ void owner_search_host(struct owner_search *o, struct slice host)
 struct pair_route owner_search_route(const struct owner_search *o)
 {
     struct pair_route route = {.place = o->domain[0] ? PAIR_UNKNOWN : PAIR_HERE};
-    struct store_view *v;
-    if (o->domain[0] && store_view_open(services_of(o)->store, &v) == 0) {
+    AUTO_VIEW v = nullptr;
+    if (o->domain[0] && store_view_open(services_of(o)->store, &v) == 0)
         route = pair_route_find(v, slice_str(o->domain));
-        store_view_close(&v);
-    }
     return route;
 }
 

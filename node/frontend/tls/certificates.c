@@ -1,5 +1,6 @@
 #include "node/frontend/tls/certificates.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/hash.h"
 #include "base/text.h"
@@ -140,22 +141,18 @@ uint64_t certificates_wish_mark(struct store_view *v)
 int certificates_eab_key(struct slice password, struct buf *out)
 {
     enum { KEY_MAX = 1024 };
-    struct buf text = {0};
+    AUTO_SECRET text = {};
     while (password.n && password.p[password.n - 1] == '=')
         password.n--;
     for (size_t i = 0; i < password.n; i++)
         buf_append_byte(&text, password.p[i] == '+' ? '-' : password.p[i] == '/' ? '_' : password.p[i]);
-    int r = password.n == 0 || base64url_decode(buf_slice(&text), KEY_MAX, out) ? ERR_INVALID : 0;
-    buf_wipe(&text);
-    return r;
+    return password.n == 0 || base64url_decode(buf_slice(&text), KEY_MAX, out) ? ERR_INVALID : 0;
 }
 
 static bool eab_password_is_valid(struct slice password)
 {
-    struct buf key = {0};
-    bool valid = slice_istarts(password, SLICE_LITERAL("sealed:")) || certificates_eab_key(password, &key) == 0;
-    buf_wipe(&key);
-    return valid;
+    AUTO_SECRET key = {};
+    return slice_istarts(password, SLICE_LITERAL("sealed:")) || certificates_eab_key(password, &key) == 0;
 }
 
 int certificates_eab_parse(struct slice text, struct certificates_eab *b, struct err_detail *e)

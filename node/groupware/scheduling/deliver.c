@@ -173,7 +173,7 @@ static void unknown_occurrences_remove(struct scheduler *s, const struct copy *c
     struct calendar_item series = {.text = c->text};
     const struct itip_slot *slots = reply->entries.slots;
     size_t first = reply->master != NULL, n = reply->entries.n;
-    struct number_map known = {0};
+    AUTO(number_map) known = {};
     if (first == n)
         return;
     plan_check(s, calendar_instances(&caller, (struct ical_range){slots[first].key, slots[n - 1].key + 1}, &series, 1));
@@ -185,7 +185,6 @@ static void unknown_occurrences_remove(struct scheduler *s, const struct copy *c
         if (!exists || (i > 0 && slots[i].key == slots[i - 1].key))
             ical_remove(slots[i].node);
     }
-    number_map_close(&known);
     itip_reindex(&s->itip, reply);
 }
 

@@ -2,6 +2,7 @@
 #ifndef NODE_SCHEDULING_INTERNAL_H
 #define NODE_SCHEDULING_INTERNAL_H
 
+#include "base/auto.h"
 #include "node/core/runtime/frame.h"
 #include "node/groupware/calendar/bindings.h"
 #include "node/groupware/calendar/calendar.h"

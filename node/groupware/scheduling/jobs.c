@@ -145,7 +145,7 @@ void jobs_run(struct scheduler *s, uint64_t key)
 {
     struct store_schedule_job stored = {0};
     struct schedule_job job;
-    struct number_map held = {0};
+    AUTO(number_map) held = {};
     for (int rc = plan_begin(s, 0); rc == 0 && job_next(s, stored.id + 1, &stored, &job);) {
         uint64_t order = order_key(&job);
         if (imip_key(job.uid) != key)
@@ -156,7 +156,6 @@ void jobs_run(struct scheduler *s, uint64_t key)
         if (rc == 0 || rc == ERR_BUSY)
             rc = plan_begin(s, 0);
     }
-    number_map_close(&held);
 }
 
 /* ---- after a delivery ---- */
@@ -203,7 +202,7 @@ static void sweep_run(struct scheduler *s)
     struct scheduling *service = s->service;
     struct store_schedule_job stored = {0};
     struct schedule_job job;
-    struct number_map held = {0};
+    AUTO(number_map) held = {};
     uint64_t due_id = service->seen_id;
     unsigned failed = 0, late = 0;
     if (clock_steady_ms() >= service->retry_ms) {
@@ -235,7 +234,6 @@ static void sweep_run(struct scheduler *s)
     }
     service->failed = failed;
     service->late = late;
-    number_map_close(&held);
     service->is_sweeping = false;
 }
 

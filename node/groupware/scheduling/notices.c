@@ -30,7 +30,7 @@ static void subject_write(struct slice text, struct buf *out)
 
 static void meeting_begin(struct notice *n, const struct itip_meeting *m, struct slice uid)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
     if (n->job.uid.n == 0) {
         itip_heading_write(n->language, m, &line);
         subject_write(buf_slice(&line), &n->header);
@@ -40,7 +40,6 @@ static void meeting_begin(struct notice *n, const struct itip_meeting *m, struct
     }
     mime_line_write(uid, UID_LINE_MAX, &line);
     mime_text_field_write(SLICE_LITERAL("X-Merlion-Meeting"), buf_slice(&line), &n->header);
-    buf_close(&line);
     itip_heading_write(n->language, m, &n->text);
     buf_append_byte(&n->text, '\n');
     n->job.uid = uid;
@@ -103,7 +102,7 @@ static void request_add(struct scheduler *s, const struct copy *c, const struct 
                         const struct store_account *delegate)
 {
     struct notice n = {0};
-    struct buf to = {0};
+    AUTO_BUF to = {};
     itip_request_write(language_of(s, delegate->id), colleague_name(s->view, &c->account), entry, &n.text);
     subject_write(buf_slice(&n.text), &n.header);
     mime_text_field_write(SLICE_LITERAL("X-Merlion-Request-For"), c->account.address, &n.header);
@@ -115,7 +114,6 @@ static void request_add(struct scheduler *s, const struct copy *c, const struct 
                         &s->requests);
     s->requests_job = (struct schedule_job){.owner = c->account.id, .uid = arena_copy(&s->arena, c->item.uid)};
     s->bytes += buf_len(&to);
-    buf_close(&to);
     notice_clear(&n);
 }
 
@@ -127,14 +125,13 @@ void notice_delegates(struct scheduler *s, const struct copy *c, const struct it
     bool is_room = room_get(s->view, c->account.id, NULL);
     struct grant_list grants = grants_given(s->view, &s->arena, c->account.id, is_room ? DAV_ID_ANY : DAV_ID_HOME);
     const struct ical_node *entry = grants.n ? request_find(&s->itip, c->meeting, m, party) : NULL;
-    struct number_map told = {0};
+    AUTO(number_map) told = {};
     struct store_account a;
     for (const struct dav_grant *g = grants.all; entry && g < grants.all + grants.n && told.n < DELEGATES_MAX; g++)
         if (g->level >= DAV_LEVEL_WRITE && g->collection <= DAV_ID_CALENDAR && g->grantee != actor &&
             store_account_get(s->view, g->grantee, &a) == 0 && account_logs_in(a.state) &&
             number_map_add(&told, a.id, 0))
             request_add(s, c, entry, &a);
-    number_map_close(&told);
 }
 
 /* Notices come first, so that no deferred mail holds them up. */

@@ -37,7 +37,7 @@ static struct schedule_mail *invitee_of(struct invitees *v, struct slice address
 /* Of the lost addresses, those with SCHEDULE-FORCE-SEND invite their new owner, who has not answered yet. */
 static void lost_renew(const struct itip_meeting *m, const struct bindings *b)
 {
-    struct number_map forced = {0}; /* the value: it was lost */
+    AUTO(number_map) forced = {}; /* the value: it was lost */
     ITIP_EACH_ATTENDEE(attendee, m) {
         uint64_t key = itip_address_key(itip_address(attendee));
         if (ical_param_is(attendee, "SCHEDULE-FORCE-SEND", "REQUEST") && !number_map_get(&forced, key, NULL))
@@ -51,7 +51,6 @@ static void lost_renew(const struct itip_meeting *m, const struct bindings *b)
         ical_param_set(attendee, "SCHEDULE-FORCE-SEND", SLICE_LITERAL("REQUEST"));
         ical_param_set(attendee, "PARTSTAT", SLICE_LITERAL("NEEDS-ACTION"));
     }
-    number_map_close(&forced);
 }
 
 /* They count as colleagues without an account, so that the organizer's client cannot apply a mailed answer either. */
@@ -83,7 +82,7 @@ static const char *status_expected(struct invitees *v, const struct schedule_mai
 static void invitees_add(struct invitees *v, const struct itip_meeting *m, const struct itip_party *owner, bool is_new)
 {
     for (size_t i = 0; m && i < m->entries.n; i++) {
-        struct number_map seen = {0};
+        AUTO(number_map) seen = {};
         v->entries++;
         ICAL_EACH_PROPERTY(attendee, m->entries.slots[i].node, "ATTENDEE") {
             if (!itip_is_server_agent(attendee) || itip_party_has(owner, attendee, false))
@@ -102,7 +101,6 @@ static void invitees_add(struct invitees *v, const struct itip_meeting *m, const
             if (mail->is_forced || v->is_changed)
                 ical_param_set(attendee, "SCHEDULE-STATUS", slice_str(status_expected(v, mail)));
         }
-        number_map_close(&seen);
         frame_yield(&v->scheduler->frame);
     }
 }
@@ -110,7 +108,7 @@ static void invitees_add(struct invitees *v, const struct itip_meeting *m, const
 static void listed_find(struct scheduler *s, const struct itip_meeting *m, const struct roster *roster,
                         struct number_map *accounts)
 {
-    struct number_map counts = {0}; /* of the entries that name a list */
+    AUTO(number_map) counts = {}; /* of the entries that name a list */
     for (size_t i = 0; m && i < roster->n; i++) {
         const struct roster_member *member = &roster->members[i];
         uint64_t key = itip_address_key(member->address);
@@ -124,7 +122,6 @@ static void listed_find(struct scheduler *s, const struct itip_meeting *m, const
             number_map_add(accounts, member->account, 0);
         frame_yield(&s->frame);
     }
-    number_map_close(&counts);
 }
 
 /* Rooms come first, so that the others' copies have their answers. */
@@ -132,7 +129,7 @@ static struct slice accounts_list(struct invitees *v)
 {
     const struct roster *rosters = v->rosters;
     struct store_account guest;
-    struct number_map seen = {0};
+    AUTO(number_map) seen = {};
     struct buf rooms = {0}, people = {0};
     for (size_t k = 0; k < 2; k++) {
         for (size_t i = 0; i < rosters[k].n; i++) {
@@ -148,7 +145,6 @@ static struct slice accounts_list(struct invitees *v)
             buf_put_u64(room_get(v->scheduler->view, guest.id, NULL) ? &rooms : &people, guest.id);
     buf_append_slice(&rooms, buf_slice(&people));
     buf_close(&people);
-    number_map_close(&seen);
     return arena_take(&v->scheduler->arena, &rooms);
 }
 
@@ -169,7 +165,7 @@ static int mail_compare(const void *a, const void *b)
 static void unreached_list(struct invitees *v, const struct itip_edit *edit, struct buf *out)
 {
     struct scheduler *s = v->scheduler;
-    struct number_map seen = {0};
+    AUTO(number_map) seen = {};
     struct store_account guest;
     bool is_news = v->is_resent || !itip_same_meeting(&s->itip, edit->before, edit->after, ITIP_CONTENT);
     for (size_t k = 0; k < 2; k++) {
@@ -184,7 +180,6 @@ static void unreached_list(struct invitees *v, const struct itip_edit *edit, str
         if (!roster_has(&v->rosters[0], guest.id) && !roster_has(&v->rosters[1], guest.id) &&
             number_map_add(&seen, guest.id, 0))
             outgoing_copy_add(s, &guest, out);
-    number_map_close(&seen);
 }
 
 /* What no step will even try. */

@@ -360,7 +360,7 @@ static int notice_send(struct sending *g)
 static bool statuses_plan(struct sending *g, struct slice waiting)
 {
     struct scheduler *s = g->scheduler;
-    struct number_map places = {0};
+    AUTO(number_map) places = {};
     struct schedule_mail mail;
     struct copy c;
     uint64_t place;
@@ -380,7 +380,6 @@ static bool statuses_plan(struct sending *g, struct slice waiting)
                 ical_param_set(p, "SCHEDULE-STATUS", slice_str(status));
         }
     }
-    number_map_close(&places);
     return copy_is_edited(&c) && copy_put(s, &c, c.meeting, true);
 }
 
@@ -391,7 +390,7 @@ static void failure_report(const struct sending *g, struct slice to, enum itip_f
 
 static void failures_report(const struct sending *g, int rc, const char *reason, struct slice waiting)
 {
-    struct number_map seen = {0};
+    AUTO(number_map) seen = {};
     struct schedule_mail mail;
     for (size_t i = 0; i < g->mail.to_n && rc != ERR_BUSY; i++)
         if (rc || g->reasons[i])
@@ -399,7 +398,6 @@ static void failures_report(const struct sending *g, int rc, const char *reason,
     while (rc == ERR_BUSY && reason[0] && schedule_mail_next(&waiting, &mail))
         if (number_map_add(&seen, itip_address_key(mail.to), 0))
             failure_report(g, mail.to, ITIP_DELAYED, reason);
-    number_map_close(&seen);
 }
 
 /* rc: the outcome of the submission. A refusal advances the job here. */

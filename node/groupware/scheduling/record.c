@@ -50,7 +50,7 @@ bool record_guest_next(struct scheduler *s, struct slice *guests, struct store_a
 
 void record_outsiders_add(struct scheduler *s, const struct record *r, const struct itip_meeting *m)
 {
-    struct number_map named = {0};
+    AUTO(number_map) named = {};
     ITIP_EACH_ATTENDEE(attendee, m)
         number_map_add(&named, itip_address_key(itip_address(attendee)), 0);
     for (struct reader in = {.in = r->guests}; in.in.n > 0 && !in.failed; frame_yield(&s->frame)) {
@@ -58,13 +58,12 @@ void record_outsiders_add(struct scheduler *s, const struct record *r, const str
         if (slice_find(address, '@') < address.n && number_map_add(&named, itip_address_key(address), 0))
             ical_add(m->entries.slots[0].node, "ATTENDEE", itip_mailto(&s->arena, address));
     }
-    number_map_close(&named);
 }
 
 /* Not the addresses of hosted domains, which may pass to another user. */
 static void outsiders_write(struct scheduler *s, const struct itip_meeting *m, struct buf *out)
 {
-    struct number_map seen = {0};
+    AUTO(number_map) seen = {};
     ITIP_EACH_ATTENDEE(attendee, m) {
         struct slice address = itip_address(attendee), domain;
         if (address.n > 0 && itip_is_server_agent(attendee) && buf_len(out) + GUEST_BYTES_MAX < DAV_ITEM_MAX &&
@@ -74,7 +73,6 @@ static void outsiders_write(struct scheduler *s, const struct itip_meeting *m, s
             buf_put_bytes(out, address);
         frame_yield(&s->frame);
     }
-    number_map_close(&seen);
 }
 
 /* Members of lists beyond the size of an item are reached only through their lists. */

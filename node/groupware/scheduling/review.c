@@ -6,7 +6,7 @@
 static void attendees_doubt(struct scheduler *s, struct copy *c, const struct record *record)
 {
     const struct itip_party *owner = party_make(s, &c->account, c->meeting, NULL, NULL);
-    struct number_map seen = {0}; /* the value: it is a room */
+    AUTO(number_map) seen = {}; /* the value: it is a room */
     struct store_account a;
     ITIP_EACH_ATTENDEE(attendee, c->meeting) {
         struct slice address = itip_address(attendee);
@@ -25,7 +25,6 @@ static void attendees_doubt(struct scheduler *s, struct copy *c, const struct re
         if (!is_room && record->digest == 0)
             ical_param_set(attendee, "PARTSTAT", SLICE_LITERAL("NEEDS-ACTION"));
     }
-    number_map_close(&seen);
 }
 
 /* Those who were sent a later version, and whom this one does not name. */
@@ -49,7 +48,7 @@ static void dropped_report(struct scheduler *s, const struct copy *c, const stru
 static void rooms_list(struct scheduler *s, const struct copy *c, const struct record *record, struct buf *out)
 {
     struct roster roster = roster_make(s, c->meeting, &c->bindings);
-    struct number_map seen = {0};
+    AUTO(number_map) seen = {};
     struct store_account a;
     for (size_t i = 0; i < roster.n; i++)
         if (room_get(s->view, roster.members[i].account, NULL) && number_map_add(&seen, roster.members[i].account, 0))
@@ -57,7 +56,6 @@ static void rooms_list(struct scheduler *s, const struct copy *c, const struct r
     for (struct slice rest = record->guests; record_guest_next(s, &rest, &a);)
         if (room_get(s->view, a.id, NULL) && number_map_add(&seen, a.id, 0))
             buf_put_u64(out, a.id);
-    number_map_close(&seen);
 }
 
 /* Returns whether it has planned something for a room, whose next decision must see that. */

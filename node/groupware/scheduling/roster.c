@@ -113,7 +113,7 @@ const struct itip_party *party_make(struct scheduler *s, const struct store_acco
 {
     struct itip_party *party = arena_alloc(&s->arena, sizeof *party);
     const struct itip_meeting *both[] = {m, other};
-    struct number_map seen = {0};
+    AUTO(number_map) seen = {};
     unsigned n = 0;
     party->address = arena_copy(&s->arena, a->address);
     for (size_t k = 0; k < 2; k++) {
@@ -124,7 +124,6 @@ const struct itip_party *party_make(struct scheduler *s, const struct store_acco
             frame_yield(&s->frame);
         }
     }
-    number_map_close(&seen);
     for (size_t i = 0; roster && i < roster->n; i++)
         if (roster->members[i].account == a->id && roster->members[i].is_list)
             party_add(s, party, roster->members[i].address, true, &n);

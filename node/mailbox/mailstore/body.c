@@ -131,22 +131,20 @@ static void front_keep(struct body_fetch *f)
 {
     if (!wants_front(f->op) || f->op->count >= f->range.size)
         return;
-    struct bytes *front = bytes_copy(slice_first(bytes_slice(f->range.octets), (size_t)f->op->count));
+    AUTO_BYTES front = bytes_copy(slice_first(bytes_slice(f->range.octets), (size_t)f->op->count));
     recent_put(f->worker->services->fronts, &f->op->hash, RECENT_FRONT, 0, front);
-    bytes_unref(&front);
 }
 
 /* The header of a cold body, if it has the first `end` bytes. An abridged one only with has_filler_r. */
 static bool header_read(struct services *s, const struct body_hash *hash, uint64_t end, struct blob_range *range_r,
                         bool *has_filler_r)
 {
-    struct cold_entry e = {0};
+    AUTO(cold_entry) e = {};
     bool covers = end <= COLD_HEADER_MAX && cold_index_get(s->cold_index, hash, &e) && e.header->n >= end;
     bool has_filler = covers && !cold_header_suffices(bytes_slice(e.header), NULL);
     *range_r = (struct blob_range){.octets = covers && (has_filler_r || !has_filler) ? bytes_ref(e.header) : NULL};
     if (has_filler_r)
         *has_filler_r = has_filler;
-    cold_entry_close(&e);
     return range_r->octets != NULL;
 }
 

@@ -9,7 +9,7 @@ enum { HOUR_MS = 3600 * 1000 };
 /* The owner's, else that of who saves there. 0: there is none. */
 static uint64_t quota_of(struct services *s, uint64_t account, uint64_t mailbox, uint64_t *owner_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_mailbox m;
     struct store_account a;
     if (store_view_open(s->store, &v))
@@ -17,7 +17,6 @@ static uint64_t quota_of(struct services *s, uint64_t account, uint64_t mailbox,
     bool found = store_mailbox_get(v, mailbox, &m) == 0 && store_account_get(v, m.account, &a) == 0;
     if (!found || a.quota_bytes == 0)
         found = store_account_get(v, account, &a) == 0;
-    store_view_close(&v);
     *owner_r = found ? a.id : 0;
     return found ? a.quota_bytes : 0;
 }

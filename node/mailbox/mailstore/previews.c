@@ -114,8 +114,7 @@ static void job_go_on(struct job *j)
             j->busy++;
             reading_start(j, v, r);
         }
-    if (v)
-        store_view_close(&v);
+    store_view_close(&v);
     if (j->busy)
         return;
     computed_store(j);

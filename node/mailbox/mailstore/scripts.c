@@ -26,7 +26,7 @@ static int scripts_open(struct backend *b, uint64_t account, struct store_view *
 int backend_scripts_list(struct backend *b, uint64_t account, void (*each)(void *arg, struct slice name, bool active),
                          void *arg)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_sieve sieve;
     struct store_script script;
     int rc = scripts_open(b, account, &v, &sieve);
@@ -34,14 +34,13 @@ int backend_scripts_list(struct backend *b, uint64_t account, void (*each)(void 
         return rc;
     while (store_script_next(&sieve.scripts, &script))
         each(arg, script.name, script.role == SCRIPT_ACTIVE);
-    store_view_close(&v);
     return 0;
 }
 
 int backend_script_get(struct backend *b, uint64_t account, struct slice name,
                        void (*found)(void *arg, struct slice text), void *arg)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_sieve sieve;
     struct store_script script;
     struct slice text;
@@ -54,20 +53,15 @@ int backend_script_get(struct backend *b, uint64_t account, struct slice name,
         if (rc == 0)
             found(arg, text);
     }
-    store_view_close(&v);
     return rc;
 }
 
 int backend_script_room(struct backend *b, uint64_t account, struct slice name, uint64_t size, const char **reason_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_sieve sieve;
     int rc = scripts_open(b, account, &v, &sieve);
-    if (rc)
-        return rc;
-    rc = store_script_room(&sieve, name, size, reason_r);
-    store_view_close(&v);
-    return rc;
+    return rc ? rc : store_script_room(&sieve, name, size, reason_r);
 }
 
 const char *backend_script_forward_denied(struct backend *b, struct slice address)

@@ -117,7 +117,7 @@ static void part_note(struct write_flow *f, const struct command_outcome *o)
 static void copy_record(const struct services *s, const struct write *w)
 {
     enum { LOOKUPS_MAX = 10000 }; /* further messages are recorded by their UIDs alone */
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_mailbox from, to;
     struct store_message copy;
     struct given_message m;
@@ -138,7 +138,6 @@ static void copy_record(const struct services *s, const struct write *w)
                 target += offset == 0;
             }
     }
-    store_view_close(&v);
 }
 
 static void end_note(struct write_flow *f, int status)
@@ -496,12 +495,11 @@ static bool is_journaled(const struct write_flow *f)
 /* The identifier of SETACL, as the store spells it. */
 static struct slice member_find(struct write_flow *f, char out[ADDRESS_TEXT_MAX])
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice given = subject(f)->name;
     if (slice_find(given, 0) < given.n || store_view_open(f->worker->services->store, &v))
         return given;
     address_to_find(v, given, out);
-    store_view_close(&v);
     return slice_str(out);
 }
 
@@ -649,7 +647,7 @@ static void body_put_done(struct task *t)
 /* The message as it came, who sent it, and whether it is junk: a forger who sends the same octets ahead stands in for nobody. */
 static void receipt_make(struct write *w, const struct body_hash *came)
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     bool junk = false;
     for (unsigned i = 0; w->places && i < w->account_n; i++)
         junk |= w->places[i] == USE_JUNK;
@@ -659,7 +657,6 @@ static void receipt_make(struct write *w, const struct body_hash *came)
     buf_append_slice(&b, w->sender);
     struct body_hash both = body_hash_of(buf_slice(&b));
     memcpy(w->receipt, both.b, WRITE_RECEIPT);
-    buf_close(&b);
 }
 
 /* A body stays on every disk for as long as it is promised to its command (store/bodies.h): up to two hours, even if it is

@@ -267,7 +267,7 @@ static int reseal_edit(void *arg, struct storage_change *change, struct err_deta
 {
     struct replication *r = arg;
     const struct store_tiering *t = &change->present;
-    struct storage_config config = {0};
+    AUTO(storage_config) config = {};
     struct storage_keys keys;
     if (!is_reseal_due(r, t))
         return 0;
@@ -281,7 +281,6 @@ static int reseal_edit(void *arg, struct storage_change *change, struct err_deta
     if (rc == 0 && t->bucket.n)
         storage_config_encode(&config, r, &change->bucket);
     storage_keys_wipe(&keys);
-    storage_config_close(&config);
     return rc;
 }
 

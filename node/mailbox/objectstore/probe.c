@@ -38,13 +38,12 @@ static int write_step(const struct trial *t, struct err_detail *e)
 
 static int compare(const struct trial *t, uint64_t from, uint64_t count, struct err_detail *e)
 {
-    struct bytes *got = NULL;
+    AUTO_BYTES got = NULL;
     int rc = t->bucket->get(t->bucket, t->name, from, count, &got, e);
     if (rc == ERR_NOTFOUND)
         rc = err_set(e, ERR_PROTOCOL, "the server acknowledged the object, but does not have it");
     else if (rc == 0 && !slice_eq(bytes_slice(got), slice_first(slice_from(bytes_slice(t->content), from), count)))
         rc = err_set(e, ERR_PROTOCOL, "the data differs from what was written");
-    bytes_unref(&got);
     return rc;
 }
 
@@ -66,9 +65,8 @@ static int delete_step(const struct trial *t, struct err_detail *e)
 
 static int missing_step(const struct trial *t, struct err_detail *e)
 {
-    struct bytes *got = NULL;
+    AUTO_BYTES got = NULL;
     const int rc = t->bucket->get(t->bucket, t->name, 0, 1, &got, e);
-    bytes_unref(&got);
     if (rc == 0)
         return err_set(e, ERR_PROTOCOL, "the object can still be read after its deletion; is there a cache?");
     if (rc == ERR_DENIED)
@@ -160,7 +158,7 @@ static int lock_check(struct lock_trial *t, struct err_detail *e)
 /* The version must have outlasted both kinds of deletion. */
 static int survival_check(const struct lock_trial *t, struct err_detail *e)
 {
-    struct bytes *got = NULL;
+    AUTO_BYTES got = NULL;
     int rc = t->bucket->get_version(t->bucket, t->name, t->version, 0, BUCKET_ALL, &got, e);
     if (rc == ERR_NOTFOUND)
         rc = err_set(e, ERR_INVALID, "this key can destroy a locked object; %s",
@@ -168,7 +166,6 @@ static int survival_check(const struct lock_trial *t, struct err_detail *e)
                                         : "deny it s3:BypassGovernanceRetention, or use compliance mode");
     else if (rc == 0 && !slice_eq(bytes_slice(got), slice_str(t->name)))
         rc = err_set(e, ERR_PROTOCOL, "the version differs from what was written");
-    bytes_unref(&got);
     return rc;
 }
 

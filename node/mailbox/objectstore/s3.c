@@ -217,7 +217,7 @@ static int object_put(struct bucket *b, const char *name, struct slice data, str
 static int object_get_version(struct bucket *b, const char *name, const char *version, uint64_t from, uint64_t count,
                               struct bytes **data_r, struct err_detail *e)
 {
-    struct buf query = {0};
+    AUTO_BUF query = {};
     *data_r = NULL;
     if (from > INT64_MAX || (count != BUCKET_ALL && count > S3_READ_MAX))
         return err_set(e, ERR_PROTOCOL, "the requested range is too large");
@@ -234,7 +234,6 @@ static int object_get_version(struct bucket *b, const char *name, const char *ve
                            .from = from,
                            .count = count};
     const int rc = call(caller_of(b), &r, e);
-    buf_close(&query);
     *data_r = r.data;
     return rc;
 }

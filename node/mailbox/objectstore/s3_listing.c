@@ -46,7 +46,7 @@ static void query_make(const struct listing *l, struct buf *query)
 /* Replaces l->page with the next one. ERR_NOTFOUND: the server does not have this kind of listing. */
 static int page_fetch(struct listing *l, struct err_detail *e)
 {
-    struct buf query = {0};
+    AUTO_BUF query = {};
     query_make(l, &query);
     struct s3_request r = {.method = S3_GET,
                            .query = (const char *)buf_slice(&query).p,
@@ -58,7 +58,6 @@ static int page_fetch(struct listing *l, struct err_detail *e)
     if (rc == 0)
         rc = s3_page_parse(bytes_slice(r.data), &l->page, e);
     bytes_unref(&r.data);
-    buf_close(&query);
     /* A server that does not know the parameter "versions" lists its objects. */
     return r.status == 405 || r.status == 501 || (rc == 0 && l->page.of_versions != l->of_versions) ? ERR_NOTFOUND : rc;
 }

@@ -257,7 +257,7 @@ static int status_error(const struct s3_response *r, enum s3_retry *retry_r, str
     const struct slice message = element(r, "<Message>");
     const struct verdict v = verdict_of(r, code, message);
     const char *permission = slice_eq(code, SLICE_LITERAL("AccessDenied")) ? r->request->permission : NULL;
-    struct buf said = {0};
+    AUTO_BUF said = {};
     buf_append_str(&said, code.n ? " " : "");
     s3_text_append(code, CODE_MAX, &said);
     buf_append_str(&said, message.n ? ": " : "");
@@ -265,7 +265,6 @@ static int status_error(const struct s3_response *r, enum s3_retry *retry_r, str
     buf_append_byte(&said, 0);
     err_set(e, v.error, "%s%s%s (HTTP %ld%s)", v.meaning, permission ? "; the key must be valid and allowed " : "",
             permission ? permission : "", r->status, (const char *)buf_slice(&said).p);
-    buf_close(&said);
     *retry_r = v.retry;
     return v.error;
 }

@@ -44,7 +44,7 @@ static void scope_append(const struct sigv4_request *r, struct buf *out)
 
 static void string_to_sign(const struct sigv4_request *r, struct buf *out)
 {
-    struct buf canonical = {0};
+    AUTO_BUF canonical = {};
     char hash[SIGV4_HASH_SIZE];
     buf_printf(&canonical, "%s\n%s\n%s\n", r->method, r->path, r->query ? r->query : "");
     for (size_t i = 0; i < r->header_n; i++)
@@ -53,7 +53,6 @@ static void string_to_sign(const struct sigv4_request *r, struct buf *out)
     names_append(r, &canonical);
     buf_printf(&canonical, "\n%s", r->content_hash);
     sigv4_hash(buf_slice(&canonical), hash);
-    buf_close(&canonical);
     buf_printf(out, "AWS4-HMAC-SHA256\n%s\n", r->date);
     scope_append(r, out);
     buf_printf(out, "\n%s", hash);

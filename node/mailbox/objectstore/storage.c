@@ -38,6 +38,8 @@ static void client_unref(struct client **c)
     *c = NULL;
 }
 
+#define AUTO_CLIENT __attribute__((cleanup(client_unref))) struct client *
+
 static int view_open(const struct storage *st, struct store_view **v_r, struct store_tiering *t_r, struct err_detail *e)
 {
     const int rc = store_view_open(st->services->store, v_r);
@@ -91,45 +93,35 @@ static struct client *client_get(struct bucket *b, struct err_detail *e)
 
 static int object_put(struct bucket *b, const char *name, struct slice data, struct err_detail *e)
 {
-    struct client *c = client_get(b, e);
-    const int rc = c ? s3_bucket(c->s3)->put(s3_bucket(c->s3), name, data, e) : ERR_UNAVAILABLE;
-    client_unref(&c);
-    return rc;
+    AUTO_CLIENT c = client_get(b, e);
+    return c ? s3_bucket(c->s3)->put(s3_bucket(c->s3), name, data, e) : ERR_UNAVAILABLE;
 }
 
 static int object_get(struct bucket *b, const char *name, uint64_t from, uint64_t count, struct bytes **data_r,
                       struct err_detail *e)
 {
-    struct client *c = client_get(b, e);
+    AUTO_CLIENT c = client_get(b, e);
     *data_r = NULL;
-    const int rc = c ? s3_bucket(c->s3)->get(s3_bucket(c->s3), name, from, count, data_r, e) : ERR_UNAVAILABLE;
-    client_unref(&c);
-    return rc;
+    return c ? s3_bucket(c->s3)->get(s3_bucket(c->s3), name, from, count, data_r, e) : ERR_UNAVAILABLE;
 }
 
 static int object_compare(struct bucket *b, const char *name, struct slice data, struct err_detail *e)
 {
-    struct client *c = client_get(b, e);
-    const int rc = c ? s3_bucket(c->s3)->compare(s3_bucket(c->s3), name, data, e) : ERR_UNAVAILABLE;
-    client_unref(&c);
-    return rc;
+    AUTO_CLIENT c = client_get(b, e);
+    return c ? s3_bucket(c->s3)->compare(s3_bucket(c->s3), name, data, e) : ERR_UNAVAILABLE;
 }
 
 static int object_remove(struct bucket *b, const char *name, struct err_detail *e)
 {
-    struct client *c = client_get(b, e);
-    const int rc = c ? s3_bucket(c->s3)->remove(s3_bucket(c->s3), name, e) : ERR_UNAVAILABLE;
-    client_unref(&c);
-    return rc;
+    AUTO_CLIENT c = client_get(b, e);
+    return c ? s3_bucket(c->s3)->remove(s3_bucket(c->s3), name, e) : ERR_UNAVAILABLE;
 }
 
 static int objects_list(struct bucket *b, const char *prefix, bucket_object_visit *each, void *arg,
                         struct err_detail *e)
 {
-    struct client *c = client_get(b, e);
-    const int rc = c ? s3_bucket(c->s3)->list(s3_bucket(c->s3), prefix, each, arg, e) : ERR_UNAVAILABLE;
-    client_unref(&c);
-    return rc;
+    AUTO_CLIENT c = client_get(b, e);
+    return c ? s3_bucket(c->s3)->list(s3_bucket(c->s3), prefix, each, arg, e) : ERR_UNAVAILABLE;
 }
 
 void storage_health(struct storage *st, struct s3_health *h_r)

@@ -253,7 +253,7 @@ int storage_config_decode(struct slice stored, struct replication *r, struct sto
     char *const texts[] = {c_r->endpoint, c_r->region, c_r->bucket, c_r->prefix, c_r->access_key};
     enum { TEXT_N = sizeof texts / sizeof *texts };
     struct slice values[FIELD_N];
-    struct buf secret = {0};
+    AUTO_SECRET secret = {};
     uint8_t flags = 0;
     *c_r = (struct storage_config){0};
     int rc = stored_split(stored, &flags, values);
@@ -273,19 +273,17 @@ int storage_config_decode(struct slice stored, struct replication *r, struct sto
     c_r->ca = values[TEXT_N].n ? mem_strndup(values[TEXT_N]) : NULL;
     c_r->virtual_host = flags & FLAG_VIRTUAL_HOST;
     text_store(buf_slice(&secret), c_r->secret_key);
-    buf_wipe(&secret);
     return 0;
 }
 
 int storage_config_decode_with(struct slice stored, struct slice keys, struct storage_config *c_r, struct err_detail *e)
 {
-    struct buf secret = {0};
+    AUTO_SECRET secret = {};
     int rc = storage_config_decode(stored, NULL, c_r, e);
     if (rc == 0 && (rc = replication_open_with(keys, SEAL_NAME, storage_config_sealed(stored), &secret)) != 0) {
         storage_config_close(c_r);
         err_set(e, rc, "cannot decrypt the bucket's secret key: %s", err_text(rc));
     }
     text_store(buf_slice(&secret), c_r->secret_key);
-    buf_wipe(&secret);
     return rc;
 }

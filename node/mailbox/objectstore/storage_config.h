@@ -2,6 +2,7 @@
 #ifndef NODE_OBJECTSTORE_STORAGE_CONFIG_H
 #define NODE_OBJECTSTORE_STORAGE_CONFIG_H
 
+#include "base/auto.h"
 #include "base/buf.h"
 #include "base/err.h"
 

@@ -68,11 +68,10 @@ struct answer {
 static int sample_look_up(void *arg, struct fts *f)
 {
     struct answer *a = arg;
-    struct buf state = {0};
+    AUTO_BUF state = {};
     int rc = fts_state(f, &state);
     if (rc == 0)
         rc = message_map_head(buf_slice(&state), &a->head);
-    buf_close(&state);
     for (struct reader in = a->in; rc >= 0 && in.in.n >= 8; a->indexed += rc > 0)
         rc = fts_has(f, read_u64(&in), FTS_MESSAGE);
     return rc < 0 ? rc : 0;

@@ -4,6 +4,7 @@
  * The map may say that a document is missing which is there, never the reverse. */
 #include "node/mailbox/search/index_update.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "node/mailbox/search/indexer.h"
 #include "node/mailbox/search/texts/attached.h"
@@ -382,7 +383,7 @@ static int document_add(struct update *u, size_t i, struct document_source *d, e
 
 static int local_add(struct update *u, size_t i)
 {
-    struct document_source d;
+    AUTO(document_source) d;
     int rc = 0;
     if (source_open(u, i, &d) == 0) {
         if (needs_local_body(u->todo[i]) && d.is_in_bucket)
@@ -392,7 +393,6 @@ static int local_add(struct update *u, size_t i)
         if (rc == 0 && u->todo[i]->flags & MAP_LACKS_ATTACHED)
             rc = document_add(u, i, &d, FTS_ATTACHED);
     }
-    document_source_close(&d);
     return rc;
 }
 
@@ -417,17 +417,16 @@ static size_t upcoming_list(void *arg, struct body_hash next_r[READ_HINT_MAX])
     const struct update *u = arg;
     size_t n = 0;
     for (size_t i = u->fetching + 1; i < u->todo_n && n < READ_HINT_MAX; i++) {
-        struct document_source d = {0};
+        AUTO(document_source) d = {};
         if (u->todo[i]->flags & MAP_IN_BUCKET && source_open(u, i, &d) == 0)
             next_r[n++] = d.job.hash;
-        document_source_close(&d);
     }
     return n;
 }
 
 static int fetched_add(struct update *u)
 {
-    struct document_source d;
+    AUTO(document_source) d;
     int rc = 0;
     if (source_open(u, u->fetching, &d) == 0) {
         d.hint = (struct read_hint){.upcoming = upcoming_list, .arg = u};
@@ -437,7 +436,6 @@ static int fetched_add(struct update *u)
     } else {
         todo_mark(u, u->fetching, 0, MAP_IN_BUCKET);
     }
-    document_source_close(&d);
     return rc;
 }
 
@@ -547,9 +545,8 @@ static uint32_t shared_count(const struct update *u)
 {
     uint32_t n = 0;
     for (size_t i = 0; !u->fts && u->todo_n < UNINDEXED_MAX && i < u->todo_n && n + INDEX_BATCH < UNINDEXED_MAX; i++) {
-        struct document_source d;
+        AUTO(document_source) d;
         n += source_open(u, i, &d) == 0 && d.refs >= SHARED_REFS;
-        document_source_close(&d);
     }
     return n;
 }

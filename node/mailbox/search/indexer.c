@@ -337,13 +337,12 @@ static void preferred_run(struct indexer *i)
 /* The horizon is read before the events, so that they include all mail up to it. */
 static bool horizon_read(struct indexer *i)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t;
     uint64_t awaited = atomic_load(&i->services->texts->awaited);
     if (store_view_open(i->services->store, &v))
         return false;
     store_tiering_get(v, &t);
-    store_view_close(&v);
     i->is_tiering = t.enabled;
     i->context.horizon = t.horizon > awaited ? t.horizon : awaited;
     return true;

@@ -84,12 +84,10 @@ struct drill_client *drill_client_new(const struct drill *d, const json_t *balan
 
 static uint32_t uidnext_get(const struct drill_client *c)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_mailbox inbox = {0};
-    if (store_view_open(c->job->services->store, &v) == 0) {
+    if (store_view_open(c->job->services->store, &v) == 0)
         (void)store_mailbox_find(v, PROBE_ACCOUNT, SLICE_LITERAL("INBOX"), &inbox);
-        store_view_close(&v);
-    }
     return inbox.uidnext;
 }
 

@@ -379,14 +379,13 @@ static const struct phase {
 /* Only the leader knows. */
 static bool is_witness_lost(struct drill *d, const json_t *step)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_member m;
     bool is_dead = false;
     if (d->follower.now.dead_n && store_view_open(d->services->store, &v) == 0) {
         for (unsigned i = 0; i < d->follower.now.dead_n; i++)
             is_dead |= store_member_get(v, d->follower.now.dead[i], &m) == 0 &&
                        slice_eq(m.name, json_get_slice(step, "witness"));
-        store_view_close(&v);
     }
     if (!is_dead || !d->witness_lost_ms)
         d->witness_lost_ms = is_dead ? clock_steady_ms() : 0;

@@ -69,7 +69,7 @@ static int usage_read(struct domain_meter *m, const char *domain, struct store_d
 static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
 {
     char text[24] = "";
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     Merlion__Command command;
     int64_t begun_ms = clock_steady_ms();
     if (bytes)
@@ -77,7 +77,6 @@ static int publish(struct domain_meter *m, const char *domain, uint64_t bytes)
     attributes_command_add(&arena, attributes_command(&arena, &command), owner_domain(slice_str(domain)),
                            SLICE_LITERAL(DOMAIN_MEASURED), slice_str(text));
     int rc = write_command_within(m->job->services, WRITE_WAIT_MS, &command, &m->job->error);
-    arena_close(&arena);
     m->writing_ms += clock_steady_ms() - begun_ms;
     return rc;
 }

@@ -87,12 +87,10 @@ static bool body_is_tiered(void *arg, const struct body_hash *hash)
 
 static struct store_tiering tiering_now(struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t = {0};
-    if (store_view_open(s->store, &v) == 0) {
+    if (store_view_open(s->store, &v) == 0)
         store_tiering_get(v, &t);
-        store_view_close(&v);
-    }
     return t;
 }
 

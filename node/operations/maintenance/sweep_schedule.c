@@ -28,9 +28,8 @@ static int64_t record_load(const struct sweep_schedule *s, int64_t time_ms)
 {
     char path[PATH_MAX];
     (void)snprintf(path, sizeof path, "%s/node/%s", s->data_dir, file_name);
-    json_t *record = json_load_file(path, 0, NULL);
+    json_auto_t *record = json_load_file(path, 0, NULL);
     const int64_t begun_ms = json_get_int(record, "begun_ms");
-    json_decref(record);
     if (begun_ms > 0 && begun_ms <= time_ms)
         return begun_ms;
     if (begun_ms <= 0)

@@ -94,7 +94,7 @@ static void notice_write(const struct unusual_reporter *r, const struct event *e
 static int notice_deliver(struct unusual_reporter *r, const struct event *e)
 {
     struct letter *l = mem_zalloc(sizeof *l);
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct err_detail why;
     Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__Result *result;
@@ -106,7 +106,6 @@ static int notice_deliver(struct unusual_reporter *r, const struct event *e)
         rc = result->n_account_status ? result->account_status[0] : 0;
         merlion__result__free_unpacked(result, NULL);
     }
-    arena_close(&arena);
     letter_close(l);
     mem_free(l);
     return rc;

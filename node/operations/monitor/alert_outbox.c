@@ -187,13 +187,12 @@ static void remote_answered(struct task *t)
 
 static void remote_send(struct attempt *s, struct store_view *v)
 {
-    struct buf message = {0};
+    AUTO_BUF message = {};
     message_write(s, v, &message);
     s->mail = (struct direct_mail){.task.run = remote_answered,
                                    .home = &s->outbox->loop->queue,
                                    .recipient = s->destination,
                                    .message = bytes_copy(buf_slice(&message))};
-    buf_close(&message);
     queue_send_direct(s->outbox->services->queue, &s->mail);
 }
 

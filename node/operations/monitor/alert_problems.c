@@ -50,10 +50,9 @@ static json_t *problem_add(struct alert_observation *o, const char *key, const s
     if (!json_object_get(o->problems, key))
         json_object_set_new(o->problems, key, problem_new(c, o->quorum));
     json_t *problem = json_object_get(o->problems, key), *nodes = json_object_get(problem, "nodes");
-    json_t *name = alert_line(c->subject);
+    json_auto_t *name = alert_line(c->subject);
     if (!json_equal(name, json_array_get(nodes, json_array_size(nodes) - 1)))
         json_array_append(nodes, name);
-    json_decref(name);
     json_object_set_new(problem, "grave", json_boolean(grave));
     return problem;
 }

@@ -1,5 +1,6 @@
 #include "node/operations/monitor/probe_heartbeat.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "node/core/cluster/sealed.h"
 #include "node/core/runtime/reach.h"
@@ -53,19 +54,18 @@ static void call_answered(struct fetch *f, const struct fetch_response *r, const
 
 static int url_read(const struct services *s, struct buf *url)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int rc = store_view_open(s->store, &v);
     if (rc)
         return rc;
     rc = secret_open(s->replication, setting_name(SETTING_HEARTBEAT_URL), setting_value(v, SETTING_HEARTBEAT_URL), url);
-    store_view_close(&v);
     buf_append_byte(url, 0);
     return rc;
 }
 
 void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, bool only_connects, probe_heartbeat_done *done, void *arg)
 {
-    struct buf url = {0};
+    AUTO_SECRET url = {};
     struct call *c = mem_alloc(sizeof *c);
     *c = (struct call){.fetch = {.url_credentials = true,
                                  .trust = trust,
@@ -84,25 +84,21 @@ void heartbeat_call(struct heartbeat *h, SSL_CTX *trust, bool only_connects, pro
         c->fetch.url = (const char *)buf_slice(&url).p;
         fetch_begin(&c->fetch, h->client);
     }
-    buf_wipe(&url);
 }
 
 uint64_t heartbeat_url_hash(const struct heartbeat *h)
 {
-    struct buf url = {0};
-    const uint64_t hash = url_read(h->services, &url) ? h->url_checksum : get_le64(body_hash_of(buf_slice(&url)).b);
-    buf_wipe(&url);
-    return hash;
+    AUTO_SECRET url = {};
+    return url_read(h->services, &url) ? h->url_checksum : get_le64(body_hash_of(buf_slice(&url)).b);
 }
 
 bool heartbeat_refresh(struct heartbeat *h)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(h->services->store, &v))
         return h->url_checksum != 0;
     struct slice url = setting_value(v, SETTING_HEARTBEAT_URL);
     uint64_t checksum = url.n > 0 ? checksum64(url) : 0;
-    store_view_close(&v);
     if (checksum != h->url_checksum) {
         h->url_checksum = checksum;
         h->due_ms = h->test_ms = 0;

@@ -135,7 +135,7 @@ static void pending_save(struct uptime *u)
 static int store_update(struct uptime *u, struct slice pending)
 {
     struct store_view *v;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct err_detail e;
     Merlion__Command command;
     if (store_view_open(u->services->store, &v))
@@ -146,7 +146,6 @@ static int store_update(struct uptime *u, struct slice pending)
         uptime_store_prune(v, replication_trusted_ms(u->services->replication) / 1000, &arena, set);
     store_view_close(&v);
     int rc = set->n_changes ? write_command_within(u->services, WRITE_WAIT_MS, &command, &e) : 0;
-    arena_close(&arena);
     if (rc == 0)
         pending_remove(u, part);
     return rc == 0 && part.n < pending.n ? ERR_BUSY : rc;
@@ -159,7 +158,7 @@ static void replicate_if_due(struct uptime *u, bool is_leader, uint64_t situatio
         situation != u->situation || steady_ms - u->replicated_ms >= (is_leader ? LEADER_PAUSE_MS : FOLLOWER_PAUSE_MS);
     if (!is_due || steady_ms - u->replicated_ms < LEAST_PAUSE_MS)
         return;
-    struct buf pending = pending_copy(u);
+    AUTO_BUF pending = pending_copy(u);
     int rc = buf_len(&pending) ? ERR_CONFLICT : 0;
     for (unsigned i = 0; rc == ERR_CONFLICT && i < REPLICATION_MEMBERS_MAX; i++) /* all nodes write at once */
         rc = store_update(u, buf_slice(&pending));
@@ -171,7 +170,6 @@ static void replicate_if_due(struct uptime *u, bool is_leader, uint64_t situatio
         if (is_leader)
             store_update(u, (struct slice){0});
     }
-    buf_close(&pending);
 }
 
 static bool member_sum(void *arg, const struct store_member *m)
@@ -300,9 +298,8 @@ static void asked(void *arg, struct asked *a)
     struct uptime *u = arg;
     if (u->is_running)
         requests_add(u);
-    struct buf pending = pending_copy(u);
+    AUTO_BUF pending = pending_copy(u);
     asked_answer(&a, buf_slice(&pending));
-    buf_close(&pending);
 }
 
 /* ---- life cycle ---- */

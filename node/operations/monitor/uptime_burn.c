@@ -129,7 +129,7 @@ bool burn_by_requests(const struct burn_window *w, const char *protocol, int64_t
 static void answered(struct task *t)
 {
     struct uptime_alarm *a = container_of(t, struct uptime_alarm, question.task);
-    struct buf series = {0};
+    AUTO_BUF series = {};
     struct store_view *v;
     a->is_asking = false;
     if (!a->is_stopped && store_view_open(a->services->store, &v) == 0) {
@@ -140,7 +140,6 @@ static void answered(struct task *t)
         bool burns = burn_by_probe(buf_slice(&series), a->end_s, a->interval_ms / 1000, a->target, &a->by_probe);
         a->burning_until_ms = burns ? clock_steady_ms() + a->interval_ms + VERDICT_SLACK_MS : 0;
     }
-    buf_close(&series);
     question_close(&a->question);
 }
 

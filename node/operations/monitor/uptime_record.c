@@ -339,7 +339,7 @@ static struct slice series_advance(struct slice *series, uint32_t hour, struct b
 void uptime_series_merge(struct buf *series, struct slice other)
 {
     struct buf out = {0};
-    struct buf merged = {0};
+    AUTO_BUF merged = {};
     struct slice own = buf_slice(series);
     struct slice record;
     uint32_t hour;
@@ -349,7 +349,6 @@ void uptime_series_merge(struct buf *series, struct slice other)
         uptime_series_append(&out, hour, buf_slice(&merged));
     }
     buf_append_slice(&out, own);
-    buf_close(&merged);
     buf_close(series);
     *series = out;
 }

@@ -123,11 +123,10 @@ static void config_publish(struct readiness *r)
 {
     json_auto_t *json = json_pack("{s:O, s:s, s:s, s:o}", "values", r->file.running, "file", r->file.text, "file_code",
                                   condition_kinds[r->file.code].code, "sni_names", sni_names(r->host.tls));
-    struct buf text = {};
+    AUTO_BUF text = {};
     json_append(&text, json, JSON_COMPACT);
     bytes_unref(&r->members[0].part.bytes);
     r->members[0].part.bytes = bytes_copy(buf_slice(&text));
-    buf_close(&text);
     config_read(r, r->members);
     members_read(r);
 }

@@ -40,12 +40,11 @@ static int state_sync(const struct run *r, struct bucket_state *st_r, struct err
 static int fence(void *arg, struct err_detail *e)
 {
     const struct run *r = arg;
-    struct bucket_state now;
+    AUTO(bucket_state) now = {};
     int rc = state_sync(r, &now, e);
     if (rc == 0 && (!slice_eq(buf_slice(&now.run), slice_make(r->token, sizeof r->token)) ||
                     !slice_eq(buf_slice(&now.bucket), buf_slice(&r->state.bucket))))
         rc = err_set(e, ERR_BUSY, "a later backup has taken over, or the backup bucket was changed");
-    bucket_state_close(&now);
     return rc;
 }
 
@@ -61,8 +60,8 @@ static bool is_listed(struct slice writers, uint64_t writer)
 static int claim(void *arg, uint64_t found, uint64_t writer, struct err_detail *e)
 {
     struct run *r = arg;
-    struct bucket_state now;
-    struct buf writers = {0};
+    AUTO(bucket_state) now = {};
+    AUTO_BUF writers = {};
     int rc = state_sync(r, &now, e);
     const struct slice known = buf_slice(&now.writers);
     const size_t kept = (size_t)WRITERS_KEPT * WRITER_SIZE;
@@ -77,8 +76,6 @@ static int claim(void *arg, uint64_t found, uint64_t writer, struct err_detail *
         rc = fence(r, e);
     if (rc == 0)
         rc = bucket_state_write(r->services, &(struct bucket_change){BACKUP_WRITERS, buf_slice(&writers)}, 1, e);
-    buf_close(&writers);
-    bucket_state_close(&now);
     return rc;
 }
 

@@ -1,5 +1,6 @@
 #include "node/transfer/backup/config_copy.h"
 
+#include "base/auto.h"
 #include "base/file.h"
 #include "base/tree.h"
 #include "node/core/cluster/sealed.h"
@@ -26,7 +27,7 @@ struct copy {
 
 static void file_add(struct copy *c, const char *name, const char *path)
 {
-    struct buf contents = {0};
+    AUTO_SECRET contents = {};
     struct stat st;
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
         return;
@@ -38,7 +39,6 @@ static void file_add(struct copy *c, const char *name, const char *path)
         buf_put_bytes(&c->bytes, slice_str(name));
         buf_put_bytes(&c->bytes, buf_slice(&contents));
     }
-    buf_wipe(&contents);
 }
 
 /* Files elsewhere belong to another program, such as certbot, or to the system. */
@@ -69,14 +69,11 @@ static bool is_stored(struct services *s, const char *setting, struct slice byte
 {
     AUTO_VIEW v = nullptr;
     struct slice sealed;
-    struct buf stored = {0};
+    AUTO_SECRET stored = {};
     if (store_view_open(s->store, &v))
         return true;
-    bool is_same = store_setting_get(v, slice_str(setting), &sealed) == 0 &&
-                   secret_has_current_key(s->replication, sealed) &&
-                   secret_open(s->replication, setting, sealed, &stored) == 0 && slice_eq(buf_slice(&stored), bytes);
-    buf_wipe(&stored);
-    return is_same;
+    return store_setting_get(v, slice_str(setting), &sealed) == 0 && secret_has_current_key(s->replication, sealed) &&
+           secret_open(s->replication, setting, sealed, &stored) == 0 && slice_eq(buf_slice(&stored), bytes);
 }
 
 /* An invalid file does not replace the last valid one. */
@@ -177,7 +174,7 @@ static bool file_extract(const char *directory, struct slice node, struct slice 
 static bool copy_extract(void *arg, struct slice setting, struct slice sealed)
 {
     struct extraction *x = arg;
-    struct buf bytes = {0};
+    AUTO_SECRET bytes = {};
     struct reader in = {.failed = secret_open_with(x->keys, setting, sealed, &bytes) != 0};
     for (in.in = buf_slice(&bytes); in.in.n && !in.failed;) {
         struct slice name = read_bytes(&in, PATH_MAX);
@@ -185,7 +182,6 @@ static bool copy_extract(void *arg, struct slice setting, struct slice sealed)
         in.failed = in.failed || !file_extract(x->directory, slice_from(setting, strlen(PREFIX)), name, contents);
     }
     x->nodes += !in.failed;
-    buf_wipe(&bytes);
     return true;
 }
 

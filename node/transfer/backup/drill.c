@@ -25,7 +25,7 @@ struct drill {
 static bool body_check(void *arg, const struct store_content *c)
 {
     struct drill *d = arg;
-    struct bytes *record = NULL;
+    AUTO_BYTES record = NULL;
     const int rc = body_sources_read(&d->sources, c, &record, d->e);
     if (rc == ERR_NOTFOUND || (rc == 0 && blob_record_verify(bytes_slice(record)) != 0))
         buf_put_u64(&d->lost, c->email_id);
@@ -33,7 +33,6 @@ static bool body_check(void *arg, const struct store_content *c)
         d->progress.bytes += record->n;
     else
         d->status = rc;
-    bytes_unref(&record);
     d->progress.bodies++;
     if (d->status == 0 && !d->watch->step(d->watch->arg, &d->progress))
         d->status = err_set(d->e, ERR_CANCELED, "stopped");

@@ -8,11 +8,10 @@
 
 bool backup_key_is_unexported(const struct services *s, bool has_bucket)
 {
-    json_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
+    json_auto_t *all = backup_record_get(s, BACKUP_DIRECTORIES);
     bool is_used = has_bucket;
     for (size_t i = 0; i < json_array_size(all); i++)
         is_used |= json_get_bool(json_array_get(all, i), "encrypted");
-    json_decref(all);
     const struct storage_key_ids ids = storage_key_ids(s->storage);
     return (is_used || ids.saved) && ids.newest != ids.saved;
 }

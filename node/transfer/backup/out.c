@@ -76,12 +76,10 @@ static bool may_prune(void *s)
 
 static int64_t verify_period_ms(struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     uint64_t days = setting_default_number(SETTING_BACKUP_VERIFY_DAYS);
-    if (store_view_open(s->store, &v) == 0) {
+    if (store_view_open(s->store, &v) == 0)
         days = setting_number(v, SETTING_BACKUP_VERIFY_DAYS, UINT16_MAX);
-        store_view_close(&v);
-    }
     return (int64_t)days * 24 * 3600 * 1000;
 }
 

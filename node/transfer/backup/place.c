@@ -13,9 +13,8 @@ static bool reading_step(void *arg, const struct backup_progress *progress)
     struct node_place *p = arg;
     if (clock_steady_ms() >= p->announce_ms && p->services->replication) {
         const int64_t until_ms = replication_trusted_ms(p->services->replication) + ANNOUNCED_MS;
-        json_t *record = json_pack("{s:I}", "until_ms", (json_int_t)until_ms);
+        json_auto_t *record = json_pack("{s:I}", "until_ms", (json_int_t)until_ms);
         backup_record_set(p->services, BACKUP_READING, record, NULL);
-        json_decref(record);
         p->announce_ms = clock_steady_ms() + ANNOUNCE_EVERY_MS;
     }
     return p->watch.step(p->watch.arg, progress);
@@ -67,14 +66,13 @@ int node_place_bucket(struct services *s, struct slice stored, const _Atomic boo
 int node_place_open(struct services *s, const char *dir, const _Atomic bool *canceled, const struct backup_watch *watch,
                     struct node_place *p_r, struct err_detail *e)
 {
-    struct bucket_state st;
+    AUTO(bucket_state) st = {};
     node_place_directory(s, dir, watch, p_r);
     if (dir)
         return 0;
     int rc = bucket_state_read(s, &st, e);
     if (rc == 0)
         rc = node_place_bucket(s, buf_slice(&st.bucket), canceled, watch, p_r, e);
-    bucket_state_close(&st);
     return rc;
 }
 

@@ -323,9 +323,8 @@ void backup_summary_add(const struct services *s, json_t *result)
 
 static double drill_age_seconds(void *s)
 {
-    json_t *drill = backup_record_get(s, BACKUP_DRILL);
+    json_auto_t *drill = backup_record_get(s, BACKUP_DRILL);
     const int64_t passed_ms = json_get_int(drill, "passed_ms");
-    json_decref(drill);
     return passed_ms ? (double)age_of(s, passed_ms) / 1000 : (double)INFINITY;
 }
 

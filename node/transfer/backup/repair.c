@@ -59,12 +59,11 @@ int repair_read(struct repair *r, const struct body_hash *hash, struct bytes **r
 /* A bucket that cannot be reached says nothing about its packs. */
 static bool pack_is_corrupt(struct repair *r, const struct body_hash *hash)
 {
-    struct bytes *record = NULL;
+    AUTO_BYTES record = NULL;
     struct err_detail why;
     if (!r->present)
         r->present = cold_reader_new(r->services->store, storage_access(r->services->storage), CACHE_BYTES);
     int rc = cold_record_read(r->present, hash, false, &record, &why);
-    bytes_unref(&record);
     return rc == ERR_CORRUPT;
 }
 

@@ -39,9 +39,8 @@ struct backup_schedule {
 static void work(struct job *j)
 {
     struct backup_schedule *b = container_of(j, struct backup_schedule, backup.job);
-    json_t *result;
+    json_auto_t *result;
     b->backup.status = bucket_run(b->services, &b->order, j, &result, &b->backup.owner->error);
-    json_decref(result);
 }
 
 static void tick(struct job *j)
@@ -73,7 +72,7 @@ static void directory_work(struct job *j)
 {
     struct backup_schedule *b = container_of(j, struct backup_schedule, backup.job);
     const struct backup_destination d = {b->order.node, json_get_string(b->directory, "folder")};
-    struct node_place place;
+    AUTO(node_place) place;
     struct backup_result r;
     struct err_detail *e = &b->backup.owner->error;
     bool is_recorded = false;
@@ -86,7 +85,6 @@ static void directory_work(struct job *j)
     b->backup.status = directory_run(b->services, &d, &o, j, &r, &is_recorded, e);
     if (b->backup.status)
         log_event(LOG_WARN, "backup after pairing failed", LOG_S("folder", d.folder), LOG_S("why", e->text));
-    node_place_close(&place);
     b->backup.owner->rest_ms = is_recorded ? PAUSE_MS : DIRECTORY_PAUSE_MS;
 }
 
@@ -109,7 +107,7 @@ static int directory_tick(struct background_job *job)
 static void drill_work(struct job *j)
 {
     struct backup_schedule *b = container_of(j, struct backup_schedule, drill_run.job);
-    struct node_place place;
+    AUTO(node_place) place;
     struct err_detail *e = &b->drill_run.owner->error;
     json_auto_t *result = NULL;
     int rc = node_place_open(b->services, b->drill.destination.folder, &j->stop, &j->watch, &place, e);
@@ -118,7 +116,6 @@ static void drill_work(struct job *j)
     else
         drill_failure_record(b->services, &b->drill, e->text);
     b->drill_run.status = rc;
-    node_place_close(&place);
 }
 
 static void drill_done(struct job *j)
@@ -136,10 +133,9 @@ static bool drill_is_due(const struct services *s, int64_t now_ms)
         return false;
     const int64_t days = (int64_t)setting_number(v, SETTING_BACKUP_DRILL_DAYS, UINT16_MAX);
     store_view_close(&v);
-    json_t *last = days ? backup_record_get(s, BACKUP_DRILL) : NULL;
+    json_auto_t *last = days ? backup_record_get(s, BACKUP_DRILL) : NULL;
     const int64_t last_ms = json_get_int(last, "time_ms");
     const int64_t due_ms = last_ms + (json_get_string(last, "error") ? 1 : days) * DAY_MS;
-    json_decref(last);
     return days && (now_ms >= due_ms || backup_time_is_future(last_ms, now_ms));
 }
 
@@ -147,7 +143,7 @@ static int drill_tick(struct background_job *job)
 {
     struct backup_schedule *b = job->state;
     const int64_t now_ms = replication_trusted_ms(b->services->replication);
-    struct bucket_state st;
+    AUTO(bucket_state) st = {};
     if (llabs(now_ms - b->drilled_ms) < DRILL_PAUSE_MS || !drill_is_due(b->services, now_ms))
         return BACKGROUND_IDLE;
     bool ours = bucket_state_read(b->services, &st, NULL) == 0 && job->now.is_leader && st.result;
@@ -156,7 +152,6 @@ static int drill_tick(struct background_job *job)
         ours = slice_eq(json_get_slice(json_array_get(all, 0), "node"), slice_str(b->order.node));
         b->drilled = ours ? json_incref(json_array_get(all, 0)) : NULL;
     }
-    bucket_state_close(&st);
     if (!ours)
         return BACKGROUND_IDLE;
     b->drilled_ms = now_ms;
@@ -211,10 +206,8 @@ static const char *obstacle_of(const struct services *s, const struct bucket_sta
 
 const char *backup_schedule_obstacle(const struct services *s)
 {
-    struct bucket_state st;
-    const char *obstacle = bucket_state_read(s, &st, NULL) == 0 ? obstacle_of(s, &st) : NULL;
-    bucket_state_close(&st);
-    return obstacle;
+    AUTO(bucket_state) st = {};
+    return bucket_state_read(s, &st, NULL) == 0 ? obstacle_of(s, &st) : NULL;
 }
 
 static void problems_add(const struct services *s, const struct bucket_state *st, struct conditions *problems)
@@ -231,12 +224,11 @@ static void problems_add(const struct services *s, const struct bucket_state *st
     const char *obstacle = obstacle_of(s, st);
     if (obstacle)
         condition_add(problems, CONDITION_BACKUP_SCHEDULE_BLOCKED, "%s", obstacle);
-    json_t *damage = buf_len(&st->bucket) && !st->paused ? backup_damage_get(s, BACKUP_BUCKET_DAMAGE) : NULL;
+    json_auto_t *damage = buf_len(&st->bucket) && !st->paused ? backup_damage_get(s, BACKUP_BUCKET_DAMAGE) : NULL;
     if (st->damaged && !st->paused)
         condition_add(problems, CONDITION_BACKUP_DAMAGED, "the backup in the bucket is damaged");
     else if (damage)
         condition_add(problems, CONDITION_BACKUP_DAMAGED, "in the backup bucket, %s", json_get_string(damage, "text"));
-    json_decref(damage);
     if (backup_key_is_unexported(s, buf_len(&st->bucket) && !st->paused))
         condition_add(problems, CONDITION_BACKUP_KEY_NOT_EXPORTED, "the newest storage key is not saved");
     backup_records_problems(s, buf_len(&st->bucket) > 0, problems);
@@ -244,23 +236,21 @@ static void problems_add(const struct services *s, const struct bucket_state *st
 
 void backup_schedule_problems(const struct services *s, struct conditions *problems)
 {
-    struct bucket_state st;
+    AUTO(bucket_state) st = {};
     if (bucket_state_read(s, &st, NULL) == 0)
         problems_add(s, &st, problems);
-    bucket_state_close(&st);
 }
 
 static int bucket_tick(struct background_job *job)
 {
     struct backup_schedule *b = job->state;
-    struct bucket_state st;
+    AUTO(bucket_state) st = {};
     (void)bucket_state_read(b->services, &st, NULL);
     const bool due = st.next_ms && !st.alive && st.next_ms <= replication_trusted_ms(b->services->replication);
     if (json_get_string(st.failure, "error")) /* also on an earlier leader */
         err_set(&job->work_error, 0, "the last backup failed: %s", json_get_text(st.failure, "error"));
     else if (json_get_int(st.result, "lost"))
         err_set(&job->work_error, 0, "the last backup lacks mail: see mailctl backup status");
-    bucket_state_close(&st);
     return due && !jobs_busy(b->jobs) ? run_start(b->jobs, &b->backup, job, work, done) : BACKGROUND_IDLE;
 }
 

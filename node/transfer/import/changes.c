@@ -106,12 +106,11 @@ int import_flags_apply(struct importing *i, struct flag_changes *c, uint64_t unc
     if (c->n)
         qsort(c->items, c->n, sizeof *c->items, change_order);
     for (size_t k = 0; k < c->n && rc == 0;) {
-        struct uid_set uids = {0};
+        AUTO(uid_set) uids = {};
         const uint64_t state = c->items[k].state;
         for (; k < c->n && c->items[k].state == state; k++)
             uid_set_add(&uids, c->items[k].uid, c->items[k].uid);
         rc = flags_store(i, &uids, state, unchanged_since);
-        uid_set_close(&uids);
     }
     return rc;
 }

@@ -126,7 +126,7 @@ static void address_add(void *list, struct slice address)
 /* The search for aliases is bounded, so the address that matters most is looked up by itself. */
 int person_line(struct importing *i, json_t *line, json_t **answer_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account a;
     int rc = import_view_open(i, &v);
     if (rc)
@@ -137,7 +137,6 @@ int person_line(struct importing *i, json_t *line, json_t **answer_r)
         if (calendar_address_is(v, &a, json_get_slice(line, "person")))
             address_add(addresses, json_get_slice(line, "person"));
     }
-    store_view_close(&v);
     *answer_r = json_pack("{s:o}", "addresses", addresses);
     return 0;
 }
@@ -165,7 +164,7 @@ int import_item_map_save(struct importing *i)
 static int unlisted_delete(struct importing *i, size_t *at, json_int_t *removed)
 {
     struct import_collection *to = &i->collection;
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct store_view *v;
     struct dav_collection stored;
     int rc = import_view_open(i, &v);
@@ -193,7 +192,6 @@ static int unlisted_delete(struct importing *i, size_t *at, json_int_t *removed)
     store_view_close(&v);
     *removed += (json_int_t)c->dav_write->n_changes;
     rc = c->dav_write->n_changes && !i->dry ? import_do(i, c) : 0;
-    arena_close(&a);
     return rc ? rc : import_item_map_save(i);
 }
 

@@ -6,13 +6,12 @@ struct slice collection_text(struct store_view *v, const struct dav_collection *
                              struct arena *a)
 {
     struct slice value;
-    struct buf document = {0};
+    AUTO_BUF document = {};
     const struct xml_node *root = NULL;
     if (dav_properties_find(store_dav_properties(v, c), slice_str(property), &value) && value.n) {
         buf_printf(&document, "<text" DAV_XMLNS ">%.*s</text>", (int)value.n, (const char *)value.p);
         (void)xml_parse(buf_slice(&document), a, &root);
     }
-    buf_close(&document);
     return xml_value(root);
 }
 

@@ -63,7 +63,7 @@ static bool listed_match(struct importing *i, const struct import_listed *listed
 
 int follow_line(struct importing *i, json_t *line, json_t **answer_r)
 {
-    struct uid_set deleted = {0};
+    AUTO(uid_set) deleted = {};
     size_t n = json_array_size(json_object_get(line, "follow")) / 3;
     if (!i->mailbox || !i->origin || n > IMPORT_FOLLOW_MAX)
         return err_set(&i->e, ERR_PROTOCOL, "no mailbox with source UIDs is selected, or the UID list is too long");
@@ -80,7 +80,6 @@ int follow_line(struct importing *i, json_t *line, json_t **answer_r)
             json_array_append_new(lacks, json_integer(listed.uid));
         lacks_keywords |= i->map.keeps_dropped && import_pair_lacks_keywords(import_pair_by_source_uid(i, listed.uid));
     }
-    uid_set_close(&deleted);
     *answer_r = json_pack("{s:o, s:b}", "lacks", lacks, "lacks_keywords", lacks_keywords);
     return 0;
 }
@@ -88,7 +87,7 @@ int follow_line(struct importing *i, json_t *line, json_t **answer_r)
 int have_line(struct importing *i, json_t *line, json_t **answer_r)
 {
     const json_t *ids = json_object_get(line, "have");
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_message m;
     int rc = import_view_open(i, &v);
     if (rc)
@@ -98,7 +97,6 @@ int have_line(struct importing *i, json_t *line, json_t **answer_r)
         bool has = import_message_by_id(i, v, number_at(ids, k), &m) && blob_has(i->services->blobs, &m.hash);
         json_array_append_new(sizes, json_integer(has ? (json_int_t)m.size : 0));
     }
-    store_view_close(&v);
     *answer_r = json_pack("{s:o}", "sizes", sizes);
     return 0;
 }

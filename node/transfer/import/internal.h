@@ -2,6 +2,7 @@
 #ifndef NODE_IMPORT_INTERNAL_H
 #define NODE_IMPORT_INTERNAL_H
 
+#include "base/auto.h"
 #include "node/core/cluster/writes.h"
 #include "node/transfer/import/flag_state.h"
 #include "node/transfer/import/import.h"

@@ -76,7 +76,7 @@ bool item_map_command(struct item_map *m, struct arena *a, struct Merlion__Comma
         if (!m->at[k].is_dirty)
             continue;
         char name[NAME_SIZE];
-        struct buf value = {0};
+        AUTO_BUF value = {};
         buf_put_u8(&value, VERSION);
         for (size_t i = k - k % ITEM_MAP_PART; i < m->n && i / ITEM_MAP_PART == k / ITEM_MAP_PART; i++) {
             buf_put_u64(&value, m->at[i].uid);
@@ -86,7 +86,6 @@ bool item_map_command(struct item_map *m, struct arena *a, struct Merlion__Comma
             m->at[i].is_dirty = false;
         }
         attributes_command_add(a, set, owner_account(m->account), part_name(m, k, name), buf_slice(&value));
-        buf_close(&value);
         parts++;
     }
     return parts > 0;

@@ -87,8 +87,8 @@ static int message_read(struct importing *i, struct incoming *m, bool is_searche
     struct stage *stage = stage_new(0, NULL);
     struct mime_binary_scanner *scanner = mime_binary_scanner_new(0);
     struct body_hasher original = {0};
-    struct mime_repair repair;
-    struct buf repaired = {0};
+    AUTO(mime_repair) repair;
+    AUTO_BUF repaired = {};
     struct slice octets;
     int rc = 0;
     mime_repair_init(&repair, 0, scanner);
@@ -114,8 +114,6 @@ static int message_read(struct importing *i, struct incoming *m, bool is_searche
     }
     if (is_searched)
         m->original = body_hasher_end(&original);
-    buf_close(&repaired);
-    mime_repair_close(&repair);
     mime_binary_scanner_free(&scanner);
     stage_free(&stage);
     m->body.record = m->stage.record;

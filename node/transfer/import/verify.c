@@ -17,7 +17,7 @@ static struct map_pair *paired_get(struct importing *i, struct store_view *v, ui
 int shared_line(struct importing *i, json_t *line, json_t **answer_r)
 {
     const json_t *uids = json_object_get(line, "shared");
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_message m;
     if (!i->mailbox || json_array_size(uids) > IMPORT_FOLLOW_MAX)
         return err_set(&i->e, ERR_PROTOCOL, "no mailbox is selected, or the UID list is too long");
@@ -33,7 +33,6 @@ int shared_line(struct importing *i, json_t *line, json_t **answer_r)
         if ((uid >= i->kept && !has_map) || paired_get(i, v, uid, &m))
             json_array_append_new(positions, json_integer((json_int_t)k));
     }
-    store_view_close(&v);
     *answer_r = json_pack("{s:o}", "at", positions);
     return 0;
 }
@@ -128,9 +127,8 @@ static bool is_same_message(struct store_view *v, const struct store_message *m,
 
 static bool has_lost_messages(struct importing *i, struct store_view *v)
 {
-    struct uid_set expunged = {0};
+    AUTO(uid_set) expunged = {};
     bool has_all = store_changes(v, i->mailbox, 0, NULL, NULL, &expunged) == 0 && expunged.n == 0;
-    uid_set_close(&expunged);
     return !has_all;
 }
 

@@ -127,8 +127,8 @@ int join_config_command(void)
 {
     struct err_detail e = {{0}};
     char token[TOKEN_SIZE];
-    struct buf shared = {0};
-    struct buf own = {0};
+    AUTO_BUF shared = {};
+    AUTO_BUF own = {};
     if (!token_read(token))
         return JOIN_USAGE;
     log_set_level(LOG_ERROR);
@@ -141,7 +141,5 @@ int join_config_command(void)
     }
     if (rc == 0 && (fwrite(buf_slice(&own).p, buf_len(&own), 1, stdout) != 1 || fflush(stdout) != 0))
         rc = err_set(&e, ERR_IO, "cannot write to standard output");
-    buf_close(&shared);
-    buf_close(&own);
     return rc ? fail(&e) : JOIN_DONE;
 }

@@ -484,13 +484,12 @@ static int restore_from(const struct config *c, struct backup_place *place, cons
 
 int restore_command(const struct config *c, const struct restore_options *o)
 {
-    struct restore_source source;
+    AUTO(restore_source) source;
     struct err_detail e = {""};
     int code = RESTORE_USAGE;
     if (restore_source_open(o, &source, &e))
         fprintf(stderr, "maild: %s\n", e.text);
     else
         code = folder_owner_become(c->data) ? RESTORE_FAILED : restore_from(c, &source.place, o);
-    restore_source_close(&source);
     return code;
 }

@@ -7,7 +7,7 @@
 int restore_cold_open(struct restore_cold *c, struct store_view *v, struct slice secret_keys, struct err_detail *e)
 {
     struct store_tiering t;
-    struct storage_config config = {0};
+    AUTO(storage_config) config = {};
     store_tiering_get(v, &t);
     int rc = storage_keys_open_with(t.keys, secret_keys, &c->keys, e);
     if (rc == 0)
@@ -16,7 +16,6 @@ int restore_cold_open(struct restore_cold *c, struct store_view *v, struct slice
         c->s3 = s3_new(&config, &(struct s3_options){.patience_ms = S3_PATIENCE_MS});
         c->access = (struct cold_access){.bucket = s3_bucket(c->s3), .arg = &c->keys, .key = storage_keys_find};
     }
-    storage_config_close(&config);
     return rc;
 }
 

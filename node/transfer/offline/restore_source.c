@@ -78,7 +78,7 @@ static int bucket_open(const struct restore_options *o, struct restore_source *s
                                      {"bucket", o->bucket},
                                      {"prefix", o->prefix},
                                      {"access_key", o->access_key}};
-    struct storage_config config = {.virtual_host = o->virtual_host};
+    AUTO(storage_config) config = {.virtual_host = o->virtual_host};
     int rc = o->key_file ? 0 : err_set(e, ERR_INVALID, "a restore from a bucket requires --key-file");
     for (size_t i = 0; i < sizeof fields / sizeof *fields && rc == 0; i++)
         if (fields[i][1])
@@ -93,7 +93,6 @@ static int bucket_open(const struct restore_options *o, struct restore_source *s
         s->s3 = s3_new(&config, &(struct s3_options){.patience_ms = S3_PATIENCE_MS, .waiting = waiting});
         s->place.bucket = s3_bucket(s->s3);
     }
-    storage_config_close(&config);
     return rc;
 }
 

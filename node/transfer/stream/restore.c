@@ -181,22 +181,19 @@ static int destination_find(struct restoring *r, const struct store_account *was
 {
     char text[IDENTITY_TEXT_SIZE];
     struct account_ref ref = account_ref_make(r->scratch.view, was, text);
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account now;
     int rc = live_view_open(r, &v);
     if (rc)
         return rc;
-    if (store_domain_is_elsewhere(v, address_domain(was->address))) {
-        store_view_close(&v);
+    if (store_domain_is_elsewhere(v, address_domain(was->address)))
         return err_set(r->e, ERR_CONFLICT, "%.*s has moved to another cluster: restore it there", (int)was->address.n,
                        (const char *)was->address.p);
-    }
     if (!r->kept)
         store_removed_user_each(v, SLICE_LITERAL(""), kept_add, &(struct kept_walk){v, r->kept = json_object()});
     rc = account_ref_find(v, &ref, &now);
     *account_r = account_is_loading(&now) && !r->o->mail_only ? 0 : now.id;
     r->is_kept = rc == ERR_NOTFOUND && is_kept(r, was);
-    store_view_close(&v);
     if (rc == 0 || rc == ERR_NOTFOUND || (*account_r && r->o->into_new_account))
         return 0;
     return err_set(r->e, rc, "%.*s now belongs to %s", (int)was->address.n, (const char *)was->address.p,
@@ -207,7 +204,7 @@ static int destination_find(struct restoring *r, const struct store_account *was
 
 static int unmerged_count(struct restoring *r, const struct store_account *was, uint64_t account)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account now;
     int rc = live_view_open(r, &v);
     if (rc)
@@ -215,7 +212,6 @@ static int unmerged_count(struct restoring *r, const struct store_account *was, 
     rc = store_account_get(v, account, &now);
     if (rc == 0)
         merge_check(r->scratch.view, was, v, &now, &r->result->unmerged);
-    store_view_close(&v);
     return rc ? err_set(r->e, rc, "%.*s was removed meanwhile", (int)was->address.n, (const char *)was->address.p) : 0;
 }
 
@@ -272,7 +268,7 @@ static int source_find(struct restoring *r, struct store_account *was_r, uint64_
 {
     char text[IDENTITY_TEXT_SIZE];
     struct slice address = slice_str(r->o->account);
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_account now;
     int rc = live_view_open(r, &v);
     if (rc)
@@ -285,7 +281,6 @@ static int source_find(struct restoring *r, struct store_account *was_r, uint64_
     }
     if (rc)
         rc = spelling_find(r, v, was_r);
-    store_view_close(&v);
     if (rc == 0 && r->domain.n && !slice_eq(address_domain(was_r->address), r->domain))
         return err_set(r->e, ERR_INVALID, "%s is not a user of %s", r->o->account, r->o->retained_domain);
     if (rc == 0 && !store_account_is_hidden(r->scratch.view, was_r->id))

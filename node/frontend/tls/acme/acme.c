@@ -1,5 +1,6 @@
 #include "node/frontend/tls/acme/acme.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/frontend/tls/acme/keep.h"
@@ -64,14 +65,13 @@ static unsigned announce(void *arg, struct slice authorization, struct err_detai
 static int account_get(struct acme *a, struct acme_client *c, struct err_detail *e)
 {
     struct certificates_eab eab;
-    struct buf mac_key = {0};
+    AUTO_SECRET mac_key = {};
     int r = keep_eab(&a->keep, &eab, &mac_key);
     const struct acme_binding binding = {eab.id, buf_slice(&mac_key), c->key, c->at.account};
     if (r == 0 || r == ERR_NOTFOUND)
         r = order_account(c, a->keep.wish.contact, r ? NULL : &binding, e);
     else
         err_set(e, r, "cannot decrypt certificates.eab on this node: if this persists, set it again");
-    buf_wipe(&mac_key);
     return r;
 }
 
@@ -119,14 +119,13 @@ static void trouble(struct acme *a, struct acme_client *c, const char *name, con
 static int certificate_check(struct acme *a, const struct acme_key *key, const struct acme_certificate *made,
                              struct slice chain, struct err_detail *e)
 {
-    struct buf der = {0};
+    AUTO_SECRET der = {};
     struct err_detail why;
     acme_key_write(key, &der);
     const struct tls_given given = {chain, buf_slice(&der)};
     int r = acme_certificate_check(made, replication_clock_ms(a->keep.services->replication), e);
     if (r == 0 && (r = tls_given_check(&given, &why)))
         err_set(e, r, "the issued certificate is unusable: %s", why.text);
-    buf_wipe(&der);
     return r;
 }
 

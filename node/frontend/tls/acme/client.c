@@ -160,14 +160,13 @@ int client_post(struct acme_client *c, const char *url, struct slice payload, st
     struct acme_refusal why = {{0}, {0}};
     int r = 0;
     for (unsigned i = 0; i < NONCES_TRIED; i++) {
-        struct buf request = {0};
+        AUTO_BUF request = {};
         r = nonce_get(c, e);
         if (r)
             return r;
         acme_request_write(c->key, c->account, c->nonce, url, payload, &request);
         c->nonce[0] = 0;
         r = exchange(c, url, &request, e);
-        buf_close(&request);
         if (r == 0)
             r = refused(c, &why, e);
         if (r != ERR_DENIED || strcmp(why.type, "badNonce") != 0)

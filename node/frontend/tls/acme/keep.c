@@ -1,6 +1,7 @@
 #include "node/frontend/tls/acme/keep.h"
 
 #include "base/arena_take.h"
+#include "base/auto.h"
 #include "base/log.h"
 #include "node/frontend/tls/acme/acme.h"
 #include "node/core/cluster/writes.h"
@@ -187,7 +188,7 @@ void keep_unwished_drop(struct keep *k)
 int keep_account_read(struct keep *k, struct acme_key **key_r)
 {
     struct certificates_account kept;
-    struct buf der = {0};
+    AUTO_SECRET der = {};
     struct store_view *v;
     if (store_view_open(k->services->store, &v))
         return ERR_UNAVAILABLE;
@@ -196,16 +197,14 @@ int keep_account_read(struct keep *k, struct acme_key **key_r)
     store_view_close(&v);
     if (r == 0)
         r = acme_key_read(buf_slice(&der), key_r);
-    buf_wipe(&der);
     return r == 0 || r == ERR_UNAVAILABLE ? r : ERR_NOTFOUND;
 }
 
 static void key_seal(struct keep *k, const char *setting, const struct acme_key *key, struct buf *out)
 {
-    struct buf der = {0};
+    AUTO_SECRET der = {};
     acme_key_write(key, &der);
     secret_seal(k->services->replication, setting, buf_slice(&der), out);
-    buf_wipe(&der);
 }
 
 int keep_account(struct keep *k, const struct acme_key *key, struct err_detail *e)
@@ -271,7 +270,7 @@ int keep_key(struct keep *k, const char *name, struct acme_key **key_r)
 {
     char setting[CERTIFICATE_SETTING_MAX];
     struct certificate_kept kept;
-    struct buf der = {0};
+    AUTO_SECRET der = {};
     struct store_view *v;
     if (store_view_open(k->services->store, &v))
         return ERR_UNAVAILABLE;
@@ -281,7 +280,6 @@ int keep_key(struct keep *k, const char *name, struct acme_key **key_r)
     store_view_close(&v);
     if (r == 0)
         r = acme_certificate_key_read(buf_slice(&der), key_r);
-    buf_wipe(&der);
     if (r == ERR_UNAVAILABLE)
         return r;
     k->new_key = r != 0;

@@ -103,7 +103,7 @@ static int ask(struct renewal *r, struct keep *k, struct acme_client *c, const c
 void renewals_poll(struct renewals *all, struct keep *k, struct acme_client *c)
 {
     struct err_detail e = {{0}};
-    struct buf chain = {0};
+    AUTO_BUF chain = {};
     int rc = client_open(c, &e);
     for (unsigned i = 0; i < k->wish.n && rc != ERR_CANCELED; i++) {
         struct renewal *r = &all->names[i];
@@ -118,6 +118,5 @@ void renewals_poll(struct renewals *all, struct keep *k, struct acme_client *c)
     }
     if (rc && rc != ERR_CANCELED)
         log_event(LOG_WARN, "no certificate renewal information", LOG_S("why", e.text));
-    buf_close(&chain);
     client_close(c);
 }

@@ -69,7 +69,7 @@ int acme_shared_check(struct store_view *v, const char *name, struct slice value
 static int challenge_admit(struct pair_request *r)
 {
     struct challenge c;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!challenge_parse(r->payload, &c))
         return err_set(&r->why, ERR_INVALID, "malformed challenge");
     int rc = frame_sync_view(r->job, &v);
@@ -77,7 +77,6 @@ static int challenge_admit(struct pair_request *r)
         return rc;
     if (!is_shared(v, c.name))
         rc = err_set(&r->why, ERR_DENIED, "its certificates.shared lacks this name");
-    store_view_close(&v);
     return rc;
 }
 

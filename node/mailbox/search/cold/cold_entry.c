@@ -166,7 +166,7 @@ static void compress_append(struct slice in, struct slice summary, struct buf *o
 
 void cold_entry_encode(struct slice header, struct slice preview, struct slice summary, struct buf *out)
 {
-    struct bytes *plain = bytes_new(header.n + preview.n);
+    AUTO_BYTES plain = bytes_new(header.n + preview.n);
     AUTO_BUF runs = {};
     size_t n = plain->n;
     memcpy(plain->p, header.p, header.n);
@@ -183,7 +183,6 @@ void cold_entry_encode(struct slice header, struct slice preview, struct slice s
         mime_put_string(out, buf_slice(&runs));
     }
     compress_append(slice_make(plain->p, n), summary, out);
-    bytes_unref(&plain);
 }
 
 /* Returns the part of `room` that it has filled; nothing if the input is invalid. */
@@ -214,7 +213,7 @@ bool cold_entry_decode(struct slice in, struct slice summary, struct cold_entry 
         return false;
     if (!e_r)
         return true;
-    struct bytes *room = bytes_new(header_n + preview_n);
+    AUTO_BYTES room = bytes_new(header_n + preview_n);
     struct slice plain = decompress(r.in, summary, room);
     if (summary.n > 0) {
         runs_restore(plain, &runs, room->n, &restored);
@@ -224,7 +223,6 @@ bool cold_entry_decode(struct slice in, struct slice summary, struct cold_entry 
         e_r->header = bytes_copy(slice_first(plain, header_n));
         e_r->preview = preview_n > 0 ? bytes_copy(slice_from(plain, header_n)) : NULL;
     }
-    bytes_unref(&room);
     return e_r->header != NULL;
 }
 

@@ -18,6 +18,7 @@
 #ifndef NODE_SEARCH_COLD_COLD_ENTRY_H
 #define NODE_SEARCH_COLD_COLD_ENTRY_H
 
+#include "base/auto.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "protocol/read_hint.h"

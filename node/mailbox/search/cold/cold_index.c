@@ -134,12 +134,9 @@ static struct bytes *summary_read(struct cold_index *x, const struct body_hash *
 static bool entry_read(struct cold_index *x, const struct body_hash *hash, enum record_kind kind,
                        struct cold_entry *e_r)
 {
-    struct bytes *value = record_read(x, hash, kind);
-    struct bytes *summary = value && kind == SMALL_ENTRY ? summary_read(x, hash, &(struct store_content){0}) : NULL;
-    bool found = cold_entry_decode(bytes_slice(value), bytes_slice(summary), e_r);
-    bytes_unref(&summary);
-    bytes_unref(&value);
-    return found;
+    AUTO_BYTES value = record_read(x, hash, kind);
+    AUTO_BYTES summary = value && kind == SMALL_ENTRY ? summary_read(x, hash, &(struct store_content){0}) : NULL;
+    return cold_entry_decode(bytes_slice(value), bytes_slice(summary), e_r);
 }
 
 bool cold_index_get(struct cold_index *x, const struct body_hash *hash, struct cold_entry *e_r)
@@ -205,10 +202,9 @@ void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct s
         return;
     AUTO_BUF entry = {};
     bool is_small = !record_exists(x, hash, SMALL_ENTRY);
-    struct bytes *summary = is_small ? summary_read(x, hash, &(struct store_content){0}) : NULL;
+    AUTO_BYTES summary = is_small ? summary_read(x, hash, &(struct store_content){0}) : NULL;
     cold_entry_encode(header, preview, bytes_slice(summary), &entry);
     record_write(x, hash, bytes_slice(summary).n > 0 ? SMALL_ENTRY : ENTRY, buf_slice(&entry));
-    bytes_unref(&summary);
 }
 
 static void queue_wait(struct cold_index *x, size_t queued_max)
@@ -287,7 +283,7 @@ static struct bytes *preview_compute(struct message *m)
 void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct slice front)
 {
     struct message m = {.index = x, .front = front};
-    struct cold_entry e = {0};
+    AUTO(cold_entry) e = {};
     if (cold_index_has(x, hash) || !(m.summary = summary_read(x, hash, &m.content)))
         return;
     if (m.content.pack) {
@@ -295,7 +291,6 @@ void cold_index_add(struct cold_index *x, const struct body_hash *hash, struct s
         e.preview = e.header ? preview_compute(&m) : NULL;
     }
     cold_index_put(x, hash, bytes_slice(e.header), bytes_slice(e.preview));
-    cold_entry_close(&e);
     bytes_unref(&m.piece.octets);
     bytes_unref(&m.summary);
 }

@@ -64,11 +64,10 @@ static void answer_work(struct compute_job *job)
         struct body_hash hash;
         memcpy(hash.b, read_exact(&in, BODY_HASH_SIZE).p, BODY_HASH_SIZE);
         cold_index_add(x, &hash, slice_make(NULL, 0));
-        struct cold_entry e;
+        AUTO(cold_entry) e;
         cold_index_get(x, &hash, &e);
         buf_put_bytes(&a->bytes, bytes_slice(e.header));
         buf_put_bytes(&a->bytes, bytes_slice(e.preview));
-        cold_entry_close(&e);
         if (clock_steady_ms() > end_ms)
             break;
     }

@@ -31,13 +31,12 @@ void blocks_delete(struct fts *f, const struct shard *s)
 void block_save(struct fts *f)
 {
     struct block *b = &f->block;
-    struct buf out = {0};
+    AUTO_BUF out = {};
 
     if (!b->is_changed)
         return;
     fts_compress(f, buf_slice(&b->texts), &out);
     block_put(f, b->first, buf_slice(&out));
-    buf_close(&out);
     b->is_changed = false;
 }
 

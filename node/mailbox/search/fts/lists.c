@@ -5,6 +5,7 @@
  *   directory  for each run: offset 4 │ length 4 │ low slot 2 │ end slot 2 │ length 4, first token
  *
  * A token can have several entries in a segment (protocol/fts/vocabulary.h). */
+#include "base/auto.h"
 #include "base/varint.h"
 #include "node/mailbox/search/fts/internal.h"
 
@@ -288,12 +289,11 @@ static void draft_write(struct lists_draft *d, unsigned field, struct writer *w)
 void lists_drafts_save(struct fts *f, const struct shard *s, struct lists_draft drafts[FTS_FIELDS], uint32_t first_slot)
 {
     struct writer w = {.range = {(uint16_t)first_slot, (uint16_t)s->inverted}};
-    struct lists l;
+    AUTO(lists) l;
 
     lists_open(f, s, &l);
     w.chunk = l.n ? (l.runs[l.n - 1].at + l.runs[l.n - 1].n - 1) / FTS_CHUNK_BYTES + 1 : 0;
     buf_append_slice(&w.directory, buf_slice(&l.directory));
-    lists_close(&l);
     for (unsigned field = 0; field < FTS_FIELDS; field++)
         draft_write(&drafts[field], field, &w);
     writer_finish(f, s, &w);
@@ -327,7 +327,7 @@ void lists_merge(struct fts *f, const struct shard *s)
     struct cursor cursors[SEGMENTS_MAX];
     struct buf chunks[SEGMENTS_MAX] = {0};
     struct writer w = {0};
-    struct lists l;
+    AUTO(lists) l;
     size_t n = 0, run = 0;
 
     lists_open(f, s, &l);
@@ -344,5 +344,4 @@ void lists_merge(struct fts *f, const struct shard *s)
     }
     while (n > 0)
         buf_close(&chunks[--n]);
-    lists_close(&l);
 }

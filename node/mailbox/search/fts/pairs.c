@@ -54,7 +54,7 @@ void pairs_save(struct fts *f, const struct shard *s, struct pairs *p)
 {
     size_t unit = p->slot / UNIT_SLOTS;
     bool is_complete = s->inverted / UNIT_SLOTS > unit;
-    struct buf compressed = {0};
+    AUTO_BUF compressed = {};
 
     if (buf_len(&p->unit) == 0)
         return;
@@ -69,7 +69,6 @@ void pairs_save(struct fts *f, const struct shard *s, struct pairs *p)
         bool shares_page = buf_len(&compressed) > 0 && buf_len(&compressed) < FTS_CHUNK_BYTES / 2;
         fts_blob_put(f, chunk_blob(s, unit, i), shares_page ? buf_slice(&compressed) : chunk);
     }
-    buf_close(&compressed);
     buf_close(&p->unit);
 }
 

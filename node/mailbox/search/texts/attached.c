@@ -1,5 +1,6 @@
 #include "node/mailbox/search/texts/attached.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/file.h"
 
@@ -122,10 +123,8 @@ bool attached_has(const struct attached *a, const struct body_hash *hash)
 {
     char path[PATH_ROOM];
     path_of(a, hash, path);
-    struct bytes *head = file_read(a, path, HEAD);
-    bool has = head != NULL;
-    bytes_unref(&head);
-    return has;
+    AUTO_BYTES head = file_read(a, path, HEAD);
+    return head != NULL;
 }
 
 /* ---- writing ---- */
@@ -179,10 +178,8 @@ void attached_end(const struct attached *a)
 static uint64_t position_read(const struct attached *a, const char *name)
 {
     char path[PATH_ROOM];
-    struct bytes *b = file_read(a, path_in(a, name, path), HEAD);
-    uint64_t done = b && b->n == HEAD ? get_le64(b->p + AT_SUM) : 0;
-    bytes_unref(&b);
-    return done;
+    AUTO_BYTES b = file_read(a, path_in(a, name, path), HEAD);
+    return b && b->n == HEAD ? get_le64(b->p + AT_SUM) : 0;
 }
 
 static int progress_write(const struct attached *a, const char *name, uint64_t email_id, struct slice hashes)
@@ -218,9 +215,8 @@ void attached_cold_done_set(const struct attached *a, uint64_t email_id)
 void attached_deferred(const struct attached *a, struct buf *hashes)
 {
     char path[PATH_ROOM];
-    struct bytes *b = file_read(a, path_in(a, "deferred", path), SIZE_MAX);
+    AUTO_BYTES b = file_read(a, path_in(a, "deferred", path), SIZE_MAX);
     buf_append_slice(hashes, slice_from(bytes_slice(b), HEAD));
-    bytes_unref(&b);
 }
 
 int attached_deferred_set(const struct attached *a, struct slice hashes)
