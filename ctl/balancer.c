@@ -70,18 +70,13 @@ static int addresses_check(const json_t *args, struct err_detail *e)
 static int servers_choose(struct plan *p, const json_t *nodes, struct err_detail *e)
 {
     const char *own_shared = "";
-    const json_t *node;
-    size_t i;
     unsigned counts[2] = {0};
-    json_array_foreach(nodes, i, node)
-    {
+    JSON_EACH(node, nodes)
         if (json_get_bool(node, "self"))
             own_shared = json_get_text(node, "shared_address");
-    }
     if (p->on_node && !*own_shared)
         return err_set(e, ERR_INVALID, "--on-node: this node has no [balancer] address in its maild.conf");
-    json_array_foreach(nodes, i, node)
-    {
+    JSON_EACH(node, nodes) {
         /* A node's own load balancer adds the others when they report. */
         if (p->n == SERVERS_MAX || (p->on_node && !(json_get_bool(node, "known") && json_object_get(node, "health"))))
             continue;

@@ -38,13 +38,12 @@ static void rules_write(const char *title, json_t *sources, const json_t *ports,
         return;
     buf_printf(out, "# %s\n", title);
     for (int is_six = 0; is_six <= 1; is_six++) {
-        const char *source, *before = is_six ? "ip6 saddr { " : "ip saddr { ";
-        json_t *unused;
-        json_object_foreach(sources, source, unused) if ((strchr(source, ':') != NULL) == is_six)
-        {
-            buf_printf(out, "%s%s", before, source);
-            before = ", ";
-        }
+        const char *before = is_six ? "ip6 saddr { " : "ip saddr { ";
+        JSON_EACH_MEMBER(source, unused, sources)
+            if ((strchr(source, ':') != NULL) == is_six) {
+                buf_printf(out, "%s%s", before, source);
+                before = ", ";
+            }
         if (before[0] != ',')
             continue;
         buf_append_str(out, ports ? " } " : " } meta l4proto 112 accept\n");

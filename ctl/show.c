@@ -41,14 +41,9 @@ void show_duration(int64_t ms, struct buf *out)
 
 static void show_joined(const json_t *list, struct buf *out)
 {
-    size_t i;
-    json_t *item;
-
-    json_array_foreach(list, i, item)
-    {
-        if (i > 0)
-            buf_append_str(out, ", ");
-        buf_append_str(out, json_is_string(item) ? json_string_value(item) : "?");
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *item = json_string_value(json_array_get(list, i));
+        buf_printf(out, "%s%s", i > 0 ? ", " : "", item ? item : "?");
     }
 }
 
@@ -228,11 +223,9 @@ static void storage_foot(const json_t *storage, struct buf *out)
 /* "Last body scrub: n1 2d ago, n2 9d ago (current pass 42%), n3 none yet" */
 static void scrub_foot(const json_t *data, struct buf *out)
 {
-    size_t i, shown = 0;
-    json_t *member;
+    size_t shown = 0;
 
-    json_array_foreach(json_object_get(data, "members"), i, member)
-    {
+    JSON_EACH(member, json_object_get(data, "members")) {
         const json_t *scrub = json_object_get(member, "scrub"), *age = json_object_get(scrub, "age_ms");
         const char *name = json_get_string(member, "name");
         double total = json_number_value(json_object_get(scrub, "total"));
@@ -253,11 +246,9 @@ static void scrub_foot(const json_t *data, struct buf *out)
 /* "Behind: n4 by 12s (3.1 MiB)" */
 static void lag_foot(const json_t *data, struct buf *out)
 {
-    size_t i, shown = 0;
-    json_t *member;
+    size_t shown = 0;
 
-    json_array_foreach(json_object_get(data, "members"), i, member)
-    {
+    JSON_EACH(member, json_object_get(data, "members")) {
         json_int_t ms = json_get_int(member, "lag_ms");
         if (ms <= 0)
             continue;
@@ -311,8 +302,6 @@ static void zones_foot(const json_t *zones, struct buf *out)
 static void status_foot(const json_t *data, struct buf *out)
 {
     const json_t *problems = json_object_get(data, "problems");
-    size_t i;
-    json_t *problem;
 
     lag_foot(data, out);
     duties_foot(data, out);
@@ -322,13 +311,13 @@ static void status_foot(const json_t *data, struct buf *out)
     storage_foot(json_object_get(data, "storage"), out);
     if (json_array_size(problems) > 0)
         buf_append_str(out, "\n");
-    json_array_foreach(problems, i, problem)
-    {
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        const char *problem = json_string_value(json_array_get(problems, i));
         const json_t *condition = json_array_get(json_object_get(data, "conditions"), i);
         const json_t *advice = json_object_get(condition, "advice"), *fix = json_object_get(condition, "fix");
         const json_t *runbook = json_object_get(condition, "runbook");
         buf_append_str(out, "! ");
-        show_message(NULL, slice_str(json_string_value(problem) ? json_string_value(problem) : "?"), out);
+        show_message(NULL, slice_str(problem ? problem : "?"), out);
         buf_append_byte(out, '\n');
         if (json_string_length(advice) > 0)
             buf_printf(out, "  %s\n", json_string_value(advice));

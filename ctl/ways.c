@@ -65,8 +65,8 @@ void ways_epilogue(const struct options *o, const json_t *data)
     AUTO(table) t;
     (void)o;
     table_init(&t, COLUMNS, titles, (const bool[COLUMNS]){0});
-    for (size_t i = 0; i < json_array_size(balancers); i++) {
-        const json_t *b = json_array_get(balancers, i), *ways = json_object_get(b, "ways");
+    JSON_EACH(b, balancers) {
+        const json_t *ways = json_object_get(b, "ways");
         bool is_explained = false;
         for (size_t k = 0; k < json_array_size(ways); k++) {
             const json_t *way = json_array_get(ways, k);

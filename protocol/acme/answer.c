@@ -32,11 +32,8 @@ bool acme_nonce_take(struct slice field, char nonce_r[ACME_NONCE_MAX])
 
 static json_t *document(struct slice json)
 {
-    json_t *all = json_parse(json, JSON_REJECT_DUPLICATES);
-    if (json_is_object(all))
-        return all;
-    json_decref(all);
-    return NULL;
+    json_auto_t *all = json_parse(json, JSON_REJECT_DUPLICATES);
+    return json_is_object(all) ? json_incref(all) : NULL;
 }
 
 static bool url_take(const char *directory, const json_t *value, char out[ACME_URL_MAX])

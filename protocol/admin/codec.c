@@ -50,15 +50,10 @@ static bool depth_allowed(struct slice line)
 
 static json_t *object_parse(struct slice line, size_t max)
 {
-    json_error_t error;
-
     if (line.n > max || !depth_allowed(line))
         return NULL;
-    json_t *root = json_loadb((const char *)line.p, line.n, JSON_REJECT_DUPLICATES, &error);
-    if (json_is_object(root))
-        return root;
-    json_decref(root);
-    return NULL;
+    json_auto_t *root = json_parse(line, JSON_REJECT_DUPLICATES);
+    return json_is_object(root) ? json_incref(root) : NULL;
 }
 
 json_t *admin_object_parse(struct slice line)
@@ -230,14 +225,11 @@ bool admin_request_only_looks(const struct admin_request *r)
 
 size_t admin_arg_list(const struct admin_request *r, const char *name, const char **items_r, size_t max)
 {
-    json_t *list = json_object_get(r->args, name), *item;
-    size_t i, n = 0;
+    size_t n = 0;
 
-    json_array_foreach(list, i, item)
-    {
+    JSON_EACH(item, json_object_get(r->args, name))
         if (n < max)
             items_r[n++] = json_string_value(item);
-    }
     return n;
 }
 

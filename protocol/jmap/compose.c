@@ -133,8 +133,7 @@ static void field_plan(struct planner *p, const char *path, const char *property
 static const json_t *fields_plan(struct planner *p, const char *path, json_t *object)
 {
     const json_t *type = NULL;
-    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
-        const char *property = json_object_iter_key(at);
+    JSON_EACH_MEMBER(property, given, object) {
         const json_t *value = member(object, property);
         struct jmap_header_name h;
         if (strncmp(property, "header:", strlen("header:")) != 0 || !value)
@@ -314,8 +313,7 @@ static void descriptions_plan(struct planner *p, const struct part *part)
 static bool part_check(struct planner *p, const struct part *part)
 {
     bool is_valid = true;
-    for (void *at = json_object_iter(part->json); at; at = json_object_iter_next(part->json, at)) {
-        const char *name = json_object_iter_key(at);
+    JSON_EACH_MEMBER(name, value, part->json) {
         const struct jmap_field *f = jmap_field_find(part_properties, name);
         if (member(part->json, name) && !(f && jmap_is(member(part->json, name), f->kind))) {
             refuse(p, part->path, name, "a part cannot be created with this property, or it has the wrong type");
@@ -491,13 +489,12 @@ static struct part bodies_join(struct planner *p, const json_t *email)
 
 static void values_check(struct planner *p, json_t *values)
 {
-    for (void *at = json_object_iter(values); at; at = json_object_iter_next(values, at)) {
-        const json_t *v = json_object_iter_value(at);
+    JSON_EACH_MEMBER(key, v, values) {
         size_t known = 1;
         known += json_is_false(json_object_get(v, "isEncodingProblem"));
         known += json_is_false(json_object_get(v, "isTruncated"));
         if (!json_is_string(json_object_get(v, "value")) || json_object_size(v) != known)
-            refuse(p, "bodyValues", json_object_iter_key(at), "a body value is a string that is complete and intact");
+            refuse(p, "bodyValues", key, "a body value is a string that is complete and intact");
     }
 }
 

@@ -135,8 +135,7 @@ static bool required_args_check(struct jmap_call *c, const struct jmap_field *fi
 
 bool jmap_args_check(struct jmap_call *c, const struct jmap_field *fields, const struct jmap_field *more)
 {
-    for (void *at = json_object_iter(c->args); at; at = json_object_iter_next(c->args, at)) {
-        const char *name = json_object_iter_key(at);
+    JSON_EACH_MEMBER(name, value, c->args) {
         const struct jmap_field *f = jmap_field_find(fields, name);
         if (!f)
             f = jmap_field_find(more, name);
@@ -171,8 +170,7 @@ bool jmap_property_check(const struct jmap_call *c, const struct jmap_field *fie
 json_t *jmap_record_check(const struct jmap_call *c, const struct jmap_field *fields, json_t *record)
 {
     json_t *invalid = json_array();
-    for (void *at = json_object_iter(record); at; at = json_object_iter_next(record, at)) {
-        const char *name = json_object_iter_key(at);
+    JSON_EACH_MEMBER(name, value, record) {
         const struct jmap_field *f = jmap_field_find(fields, name);
         if (!f || (f->flags & JMAP_SERVER_SET) || !jmap_property_check(c, f, record, name))
             json_array_append_new(invalid, json_string(name));

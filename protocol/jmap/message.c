@@ -18,25 +18,22 @@ static bool is_header_property(const char *name)
 
 static bool header_properties_check(struct jmap_call *c, const json_t *wanted)
 {
-    const char *name;
-    json_t *value;
     struct jmap_header_name parsed;
-    json_object_foreach(
-        (json_t *)(uintptr_t)wanted, name,
-        value) if (is_header_property(name) &&
-                   !jmap_header_name_parse(name, &parsed)) return jmap_fail(c, "invalidArguments",
-                                                                            "%s is not header:NAME[:asFORM][:all] with "
-                                                                            "a form that is allowed for that field",
-                                                                            name);
+    JSON_EACH_MEMBER(name, value, (json_t *)(uintptr_t)wanted)
+        if (is_header_property(name) && !jmap_header_name_parse(name, &parsed))
+            return jmap_fail(c, "invalidArguments",
+                             "%s is not header:NAME[:asFORM][:all] with "
+                             "a form that is allowed for that field",
+                             name);
     return true;
 }
 
 static const char **names_copy(struct jmap_call *c, json_t *set)
 {
-    const char **names = (const char **)arena_alloc(&c->arena, (json_object_size(set) + 1) * sizeof *names), *name;
-    json_t *value;
+    const char **names = (const char **)arena_alloc(&c->arena, (json_object_size(set) + 1) * sizeof *names);
     size_t n = 0;
-    json_object_foreach(set, name, value) names[n++] = arena_str(&c->arena, slice_str(name));
+    JSON_EACH_MEMBER(name, value, set)
+        names[n++] = arena_str(&c->arena, slice_str(name));
     return names;
 }
 

@@ -80,9 +80,8 @@ json_t *jmap_patch_apply(const struct jmap_call *c, const struct jmap_field *fie
                          json_t **changed_r)
 {
     json_t *record = json_deep_copy(old);
-    for (void *at = json_object_iter(patch); at; at = json_object_iter_next(patch, at)) {
-        const char *path = json_object_iter_key(at);
-        if (!path_apply(c, fields, record, slice_str(path), json_object_iter_value(at))) {
+    JSON_EACH_MEMBER(path, value, patch) {
+        if (!path_apply(c, fields, record, slice_str(path), value)) {
             json_decref(record);
             return jmap_error_new("invalidPatch", "%s leads into something that is not an object", path);
         }

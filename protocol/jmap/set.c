@@ -149,8 +149,7 @@ static void creates_run(struct set *s, json_t *creates)
     json_t *waiting = json_copy(creates);
     for (bool is_cycle = false; json_object_size(waiting) && !jmap_failed(s->call);) {
         json_t *later = json_object();
-        for (void *at = json_object_iter(creates); at; at = json_object_iter_next(creates, at)) {
-            const char *key = json_object_iter_key(at);
+        JSON_EACH_MEMBER(key, value, creates) {
             json_t *record = json_object_get(waiting, key);
             if (record && !is_cycle && record_waits(s, record, waiting))
                 json_object_set(later, key, record);

@@ -25,11 +25,8 @@ const struct jwt_algorithm *jwt_algorithm_find(const char *name)
 
 json_t *jwt_object_parse(struct slice text)
 {
-    json_t *value = json_parse(text, JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL);
-    if (json_is_object(value))
-        return value;
-    json_decref(value);
-    return NULL;
+    json_auto_t *value = json_parse(text, JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL);
+    return json_is_object(value) ? json_incref(value) : NULL;
 }
 
 static json_t *part_parse(struct slice part)

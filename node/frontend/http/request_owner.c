@@ -93,11 +93,9 @@ static json_t *parameters_decode(const struct anonymous *endpoint, const struct 
 
 static void parameters_free(json_t *args)
 {
-    for (void *at = json_object_iter(args); at; at = json_object_iter_next(args, at)) {
-        const json_t *value = json_object_iter_value(at);
+    JSON_EACH_MEMBER(key, value, args)
         if (json_is_string(value))
             mem_wipe((void *)(uintptr_t)json_string_value(value), json_string_length(value));
-    }
     json_decref(args);
 }
 

@@ -186,14 +186,13 @@ static bool rcpt_parameter_take(struct reading *r, struct smtp_client_recipient 
 /* to: NULL for mailFrom. */
 static bool parameters_take(struct reading *r, json_t *parameters, struct smtp_client_recipient *to)
 {
-    for (void *at = json_object_iter(parameters); at; at = json_object_iter_next(parameters, at)) {
-        const json_t *value = json_object_iter_value(at);
-        struct slice name = slice_str(json_object_iter_key(at)), text = json_slice(value);
+    JSON_EACH_MEMBER(key, value, parameters) {
+        struct slice name = slice_str(key), text = json_slice(value);
         if ((json_is_string(value) || json_is_null(value)) &&
             (to ? rcpt_parameter_take(r, to, name, text) : mail_parameter_take(r, name, text)))
             continue;
-        r->change->error = jmap_error_new(
-            "invalidProperties", "the parameter %.40s is unknown, or its value is not valid", json_object_iter_key(at));
+        r->change->error =
+            jmap_error_new("invalidProperties", "the parameter %.40s is unknown, or its value is not valid", key);
         json_object_set_new(r->change->error, "properties", json_pack("[s]", "envelope"));
         return false;
     }

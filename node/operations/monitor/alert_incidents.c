@@ -73,13 +73,9 @@ void alert_ledger_write(const struct alert_ledger *l, json_t *more, struct buf *
 
 json_t *alert_ledger_merge(struct alert_ledger *l, json_t *packed)
 {
-    json_t *records = json_get_int(packed, "version") == LEDGER_VERSION ? json_object_get(packed, "records") : NULL,
-           *record;
-    const char *key;
-    json_object_foreach(records, key, record)
-    {
+    json_t *records = json_get_int(packed, "version") == LEDGER_VERSION ? json_object_get(packed, "records") : NULL;
+    JSON_EACH_MEMBER(key, record, records)
         offer(l, key, record);
-    }
     return packed;
 }
 
@@ -306,18 +302,12 @@ static void group_decide(const char *group, const struct list *levels, struct al
 
 void alert_incidents_decide(const struct list *levels, struct alert_ledger *l, const struct alert_observation *o)
 {
-    json_t *groups = json_copy(l->incidents), *value;
-    const char *key;
-    json_object_foreach(o->problems, key, value)
-    {
-        json_object_set(groups, json_get_text(value, "group"), value);
-    }
-    json_object_foreach(groups, key, value)
-    {
-        if (o->quorum || is_service(value))
+    json_auto_t *groups = json_copy(l->incidents);
+    JSON_EACH_MEMBER(key, problem, o->problems)
+        json_object_set(groups, json_get_text(problem, "group"), problem);
+    JSON_EACH_MEMBER(key, group, groups)
+        if (o->quorum || is_service(group))
             group_decide(key, levels, l, o);
-    }
-    json_decref(groups);
 }
 
 /* ---- notifications ---- */

@@ -383,15 +383,12 @@ static json_t *waiting_row(const struct alerts *a, const char *key, const json_t
 
 json_t *alerts_report(struct alerts *a)
 {
-    json_t *rows = json_array(), *channels = json_array(), *one;
+    json_t *rows = json_array(), *channels = json_array();
     const json_t *silence = alert_silence(a->ledger, replication_clock_ms(a->services->replication));
-    const char *key;
     settings_read(a);
-    json_object_foreach(a->seen.problems, key, one)
-    {
+    JSON_EACH_MEMBER(key, one, a->seen.problems)
         json_array_append_new(rows, waiting_row(a, key, one));
-    }
-    json_object_foreach(a->ledger->incidents, key, one)
+    JSON_EACH_MEMBER(key, one, a->ledger->incidents)
         json_array_insert_new(rows, alert_incident_is_open(one) ? 0 : json_array_size(rows), incident_row(a, one));
     for (unsigned i = 0; i < a->outbox.channels.n; i++) {
         const struct alert_channel *c = &a->outbox.channels.list[i];
