@@ -2,6 +2,8 @@
 
 #include "base/arena_take.h"
 #include "base/buf.h"
+#include "base/hash.h"
+#include "base/text.h"
 #include "protocol/csv/csv_table.h"
 #include "protocol/admin/invisible.h"
 
@@ -74,8 +76,7 @@ static const char *plaintext_encode(struct accounts *a, const char *hash)
 {
     struct slice text = slice_str(hash), scheme = slice_first(text, slice_find(text, '}'));
     struct slice password = slice_from(text, scheme.n + 1);
-    bool plain = slice_ieq(scheme, SLICE_LITERAL("{PLAIN")) || slice_ieq(scheme, SLICE_LITERAL("{CLEAR")) ||
-                 slice_ieq(scheme, SLICE_LITERAL("{CLEARTEXT"));
+    bool plain = words_have("{PLAIN {CLEAR {CLEARTEXT", scheme);
 
     if (!plain || invisible_check(password, INVISIBLE_LINE, "", NULL) == 0 ||
         invisible_trim(password).n != slice_trim(password).n)
@@ -83,8 +84,7 @@ static const char *plaintext_encode(struct accounts *a, const char *hash)
     size_t size = sizeof "{PLAIN.HEX}" + 2 * password.n;
     char *encoded = arena_alloc(&a->arena, size);
     size_t n = (size_t)snprintf(encoded, size, "{PLAIN.HEX}");
-    for (size_t i = 0; i < password.n; i++)
-        n += (size_t)snprintf(encoded + n, size - n, "%02x", password.p[i]);
+    hex_encode(password, encoded + n);
     return encoded;
 }
 

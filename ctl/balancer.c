@@ -2,6 +2,7 @@
 #include "ctl/balancer.h"
 
 #include "base/json.h"
+#include "base/split.h"
 #include "ctl/balancer_local.h"
 #include "ctl/run.h"
 
@@ -277,8 +278,7 @@ static void service_write(const struct plan *p, const json_t *service)
 {
     const char *name = WORD(service, "name");
     const int port = (int)json_get_int(service, "port");
-    bool is_taken = !strcmp(name, "read") || !strcmp(name, "write") || !strcmp(name, "alive") ||
-                    !strcmp(name, "site") || !strcmp(name, "stand-aside") || !strcmp(name, "read-only");
+    bool is_taken = split_has(SLICE_LITERAL("read write alive site stand-aside read-only"), ' ', slice_str(name));
     buf_printf(p->out, "\nlisten %s%s\n", name, is_taken ? "-service" : "");
     if (!p->shared)
         buf_printf(p->out, "    bind :%d\n", port);

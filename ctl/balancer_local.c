@@ -84,9 +84,8 @@ static const char *encoding_fault(const struct line *l)
 {
     if (memchr(l->text.p, 0, l->text.n) || (l->keyword.n > 0 && !utf8_valid(l->text)))
         return "save the file as UTF-8";
-    for (size_t i = 0; i < l->keyword.n; i++)
-        if (l->keyword.p[i] < ' ' || l->keyword.p[i] > '~')
-            return "the first word has a character that is not printable ASCII, such as a no-break space";
+    if (!slice_is_visible(l->keyword, ""))
+        return "the first word has a character that is not printable ASCII, such as a no-break space";
     return NULL;
 }
 

@@ -1,6 +1,7 @@
 #include "ctl/commands.h"
 
 #include "base/json.h"
+#include "base/trim.h"
 #include "ctl/apply.h"
 #include "ctl/audit_dump.h"
 #include "ctl/backup.h"
@@ -31,9 +32,7 @@ static int setting_value_read(struct options *o, struct err_detail *detail)
     int rv = text_file_read("-", (size_t)2 * ADMIN_LINE_MAX /* UTF-16 */, &text, detail);
     if (rv == 0)
         rv = text_utf8_check(buf_slice(&text), detail);
-    struct slice all = buf_slice(&text);
-    while (all.n > 0 && (all.p[all.n - 1] == '\n' || all.p[all.n - 1] == '\r'))
-        all.n--;
+    const struct slice all = trim_end(buf_slice(&text), "\r\n");
     if (rv == 0)
         json_object_set_new(o->args, "value", json_stringn((const char *)all.p, all.n));
     return rv;

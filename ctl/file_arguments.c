@@ -1,6 +1,7 @@
 #include "ctl/file_arguments.h"
 
 #include "base/json.h"
+#include "base/trim.h"
 #include "ctl/text_file.h"
 #include "protocol/admin/text.h"
 
@@ -16,9 +17,7 @@ static int file_read(const char *path, const char *name, json_t *args, struct er
     int rc = text_file_read(path, FILE_ARGUMENT_MAX, &text, &why);
     if (rc == 0)
         rc = text_utf8_check(buf_slice(&text), &why);
-    struct slice all = buf_slice(&text);
-    while (all.n > 0 && isspace(all.p[all.n - 1]))
-        all.n--;
+    const struct slice all = trim_end(buf_slice(&text), TRIM_SPACE);
     if (rc == 0 && all.n == 0)
         rc = err_set(&why, ERR_INVALID, "it is empty");
     if (rc == 0)

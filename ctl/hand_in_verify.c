@@ -4,6 +4,7 @@
  * the last messages that both sides should have are therefore sent to the node as samples, with a few in between. Only a source
  * that they confirm continues the mailbox's UIDs. Any other is imported by content. */
 #include "base/json.h"
+#include "base/order.h"
 #include "ctl/hand_in_internal.h"
 #include "ctl/import_request.h"
 
@@ -14,7 +15,7 @@ enum { TAIL_IMAP = 2, TAIL_FILES = 32, MIDDLE = 3, SHARED_AT_ONCE = 500 };
 
 struct sampling {
     struct handing *x;
-    size_t at[1 + MIDDLE + TAIL_FILES]; /* positions in the source */
+    uint64_t at[1 + MIDDLE + TAIL_FILES]; /* positions in the source */
     size_t n;
     bool has_same, has_different, has_moved, has_unknown;
 };
@@ -74,12 +75,6 @@ static int shared_choose(struct sampling *s, size_t known, size_t tail)
     return rc;
 }
 
-static int by_position(const void *a, const void *b)
-{
-    const size_t *x = a, *y = b;
-    return *x < *y ? -1 : *x > *y;
-}
-
 /* is_used: the mailbox has been changed on this cluster, so its messages may be elsewhere in the account. */
 static int samples_compare(struct sampling *s, size_t known, bool is_used)
 {
@@ -89,7 +84,7 @@ static int samples_compare(struct sampling *s, size_t known, bool is_used)
     if (s->n == 0 && is_used)
         for (; s->n < known && s->n <= tail; s->n++)
             s->at[s->n] = s->n ? known - s->n : 0;
-    qsort(s->at, s->n, sizeof *s->at, by_position); /* for compressed files */
+    qsort(s->at, s->n, sizeof *s->at, order_u64); /* for compressed files */
     x->is_sampling = true;
     for (size_t i = 0; i < s->n && rc == 0 && !s->has_different; i++)
         rc = source_read(x->source, s->at[i], 1, sample_send, s, &x->h->e);

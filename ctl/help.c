@@ -18,8 +18,7 @@ static size_t item_indent(struct slice line)
         return 0;
     while (at + 1 < line.n && !(line.p[at] == ' ' && line.p[at + 1] == ' '))
         at++;
-    while (at < line.n && line.p[at] == ' ')
-        at++;
+    at += slice_span(slice_from(line, at), " ");
     return at < line.n ? at : 0;
 }
 
@@ -188,12 +187,9 @@ static void arguments_write(const struct admin_verb *verb, struct buf *out)
 
 static void indented(const char *lines, struct buf *out)
 {
-    while (*lines) {
-        size_t n = strcspn(lines, "\n");
-        buf_append_str(out, "  ");
-        buf_append(out, lines, n);
-        buf_append_byte(out, '\n');
-        lines += n + (lines[n] == '\n');
+    for (struct slice rest = slice_str(lines); rest.n > 0;) {
+        const struct slice line = split_next(&rest, '\n');
+        buf_printf(out, "  %.*s\n", (int)line.n, (const char *)line.p);
     }
 }
 

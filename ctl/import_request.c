@@ -28,10 +28,8 @@ static json_t *keywords_json(const struct source *s, const struct keyword_set *s
 /* What POP3 clients cannot have been told, or JSON does not take, is left out: the message is known by its UID then. */
 static const char *uidl_of(const struct source_message *m)
 {
-    size_t n = 0;
-    while (m->uidl[n] > ' ' && m->uidl[n] < 0x7f)
-        n++;
-    return m->uidl[n] == '\0' && n <= IMPORT_UIDL_MAX ? m->uidl : "";
+    const struct slice uidl = slice_str(m->uidl);
+    return slice_is_visible(uidl, "") && uidl.n <= IMPORT_UIDL_MAX ? m->uidl : "";
 }
 
 json_t *import_message_json(const struct source *s, const struct source_message *m, const struct source_text *text,

@@ -30,9 +30,8 @@ static const struct section *section_of(const char *name)
     const struct slice family = slice_make(name, strcspn(name, " "));
 
     for (size_t i = 0; i < SECTIONS; i++)
-        for (struct slice rest = slice_str(sections[i].families); rest.n > 0;)
-            if (slice_eq(split_next(&rest, ' '), family))
-                return &sections[i];
+        if (split_has(slice_str(sections[i].families), ' ', family))
+            return &sections[i];
     return &sections[SECTIONS - 1];
 }
 

@@ -192,11 +192,10 @@ int remote_request(struct connection *c, const char *method, struct slice target
         return ERR_INVALID;
     buf_append_slice(&url, server.base);
     buf_append_slice(&url, target);
-    buf_append_byte(&url, 0);
     char *json = body ? json_dumps(body, JSON_COMPACT) : NULL;
     struct response r = {.connection = c,
                          .exchange = {.method = method,
-                                      .url = (const char *)buf_slice(&url).p,
+                                      .url = buf_terminate(&url),
                                       .token = (const char *)buf_slice(&o->token).p,
                                       .accept = EVENT_STREAM ", application/json, */*",
                                       .json = json,

@@ -1,5 +1,6 @@
 #include "ctl/remote_options.h"
 
+#include "base/trim.h"
 #include "base/url.h"
 #include "ctl/remote_steps.h"
 #include "ctl/text_file.h"
@@ -20,8 +21,7 @@ int server_url_parse(const char *text, struct server_url *url_r, struct err_deta
     if (!url.is_https && !url.is_loopback)
         return err_set(e, ERR_INVALID,
                        "--server: http would send the token in clear; use https, or a loopback address");
-    while (base.p[base.n - 1] == '/')
-        base.n--;
+    base = trim_end(base, "/");
     if (base.n > strlen("https://") + prefix.n && slice_eq(slice_from(base, base.n - prefix.n), prefix))
         base.n -= prefix.n;
     *url_r = (struct server_url){base, url.is_loopback};
@@ -50,15 +50,11 @@ int remote_options_choose(struct options *o, struct err_detail *e)
 /* Appends the token and a NUL. The error never quotes the text. */
 static int token_take(struct slice text, struct buf *out, struct err_detail *e)
 {
-    while (text.n > 0 && isspace(text.p[text.n - 1]))
-        text.n--;
-    while (text.n > 0 && isspace(text.p[0]))
-        text = slice_from(text, 1);
+    text = trim_both(text, TRIM_SPACE);
     if (text.n == 0)
         return err_set(e, ERR_INVALID, "it is empty");
-    for (size_t i = 0; i < text.n; i++)
-        if (!isalnum(text.p[i]) && text.p[i] != '-' && text.p[i] != '_')
-            return err_set(e, ERR_INVALID, "expected only the token that mailctl token add printed");
+    if (!slice_is_alnum(text, "-_"))
+        return err_set(e, ERR_INVALID, "expected only the token that mailctl token add printed");
     buf_append_slice(out, text);
     buf_append_byte(out, 0);
     return 0;

@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "base/escape.h"
 #include "base/json.h"
+#include "base/split.h"
 #include "ctl/show_reports.h"
 #include "ctl/show_uptime.h"
 #include "ctl/table.h"
@@ -94,26 +95,19 @@ static void marks(const json_t *row, const char *key, struct buf *out)
     buf_append_str(out, leader && self ? " *@" : leader ? " *" : " @");
 }
 
-static bool is_among(const char *name, const char *const *names)
-{
-    while (*names && strcmp(*names, name) != 0)
-        names++;
-    return *names != NULL;
-}
-
 /* The whole output is for a zone file or for another program, and keeps its A-labels. */
 static bool verb_is_literal(const struct admin_verb *verb)
 {
-    static const char *const verbs[] = {"domain dns", "domain check", "domain sign", "user client-setup", NULL};
-    return verb && is_among(verb->name, verbs);
+    return verb && split_has(SLICE_LITERAL("domain dns,domain check,domain sign,user client-setup"), ',',
+                             slice_str(verb->name));
 }
 
 /* Members that may look like a domain name, but are found only as they are spelled. */
 static bool member_is_literal(const char *key)
 {
-    static const char *const keys[] = {"message_id", "subject", "mailbox", "script", "file",      "path",      "token",
-                                       "bucket",     "value",   "default", "base",   "audiences", "client_id", NULL};
-    return is_among(key, keys);
+    static const char keys[] =
+        "message_id subject mailbox script file path token bucket value default base audiences client_id";
+    return split_has(slice_str(keys), ' ', slice_str(key));
 }
 
 void show_text(const struct admin_verb *verb, struct slice text, struct buf *out)
@@ -144,11 +138,10 @@ static void row_add(struct table *t, const struct admin_verb *verb, const struct
         show_value(c->format, json_object_get(row, c->key), member_is_literal(c->key) ? &cell : &value);
         show_text(verb, buf_slice(&value), &cell);
         marks(row, c->key, &cell);
-        buf_append_byte(&cell, '\0');
         if (strcmp(c->key, "value") == 0 && strncmp(verb->name, "settings ", strlen("settings ")) == 0)
-            table_cell_lines(t, (const char *)buf_slice(&cell).p);
+            table_cell_lines(t, buf_terminate(&cell));
         else
-            table_cell(t, (const char *)buf_slice(&cell).p);
+            table_cell(t, buf_terminate(&cell));
     }
 }
 

@@ -36,13 +36,12 @@ static void row_add(struct table *t, const json_t *balancer, const json_t *way)
     for (size_t i = 0; i < json_array_size(ways); i++)
         if (is_alike(json_array_get(ways, i), way, true))
             buf_printf(&ports, "%s%lld", buf_len(&ports) ? "," : "", json_get_int(json_array_get(ways, i), "port"));
-    buf_append_byte(&ports, 0);
     if (json_get_string(way, "witness"))
         (void)snprintf(age, sizeof age, "%llds", json_get_int(way, "age_ms") / 1000);
     table_cell(t, json_get_text(balancer, "name"));
     table_cell(t, role_of(balancer));
     table_cell(t, json_get_text(way, "address"));
-    table_cell(t, (const char *)buf_slice(&ports).p);
+    table_cell(t, buf_terminate(&ports));
     table_cell(t, json_get_text(way, "state"));
     table_cell(t, json_get_text(way, "witness"));
     table_cell(t, age);

@@ -65,9 +65,8 @@ static void effect_log(const json_t *effect)
         AUTO_BUF list = {};
         for (; i < json_array_size(names) && buf_len(&list) < NAMES_BYTES; i++)
             buf_printf(&list, "%s%s", buf_len(&list) ? ", " : "", json_string_value(json_array_get(names, i)));
-        buf_put_u8(&list, 0);
         log_event(LOG_WARN, "affected by the upgrade", LOG_S("code", json_get_text(effect, "code")),
-                  LOG_I("count", json_get_int(effect, "count")), LOG_S("names", (const char *)buf_slice(&list).p),
+                  LOG_I("count", json_get_int(effect, "count")), LOG_S("names", buf_terminate(&list)),
                   LOG_S("what", json_get_text(effect, "title")));
     } while (i < json_array_size(names));
 }

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/split.h"
+#include "base/utf8.h"
 #include "ctl/source/file_kind.h"
 #include "protocol/imap/text.h"
 
@@ -44,9 +45,7 @@ static void component_write(struct slice name, void (*encode)(struct slice name,
     size_t start = buf_len(out), n = name.n;
     for (encode(name, out); buf_len(out) - start > COMPONENT_MAX; encode(slice_first(name, n), out)) {
         buf_truncate(out, start);
-        n = n > COMPONENT_MAX ? COMPONENT_MAX : n - 1;
-        while (n > 0 && (name.p[n] & 0xc0) == 0x80)
-            n--;
+        n = utf8_cut(name, n > COMPONENT_MAX ? COMPONENT_MAX : n - 1).n;
     }
     if (n < name.n)
         buf_printf(out, "-%016llx", (unsigned long long)checksum64(name));

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/task.h"
 #include "base/percent.h"
+#include "base/trim.h"
 #include "protocol/dav/xml.h"
 
 enum { MULTIGET_MAX = 50, ALL_GONE_SUSPECT = 5 };
@@ -89,9 +90,7 @@ static const char *path_of(struct client *c, struct slice url)
 
 static const char *last_segment(struct client *c, struct slice path)
 {
-    size_t start = path.n ? path.n - 1 : 0;
-    while (start && path.p[start - 1] != '/')
-        start--;
+    const size_t start = last_part_start(slice_first(path, path.n ? path.n - 1 : 0), '/');
     return decoded(c, slice_from(path, start));
 }
 

@@ -1,5 +1,7 @@
 #include "ctl/source/dovecot_sieve.h"
 
+#include "base/text.h"
+#include "base/trim.h"
 #include "ctl/source/file_kind.h"
 #include "ctl/source/files.h"
 
@@ -148,16 +150,8 @@ static void home_read(struct dovecot_scripts *s, int home, const char *path, con
 /* The parent of any other Maildir may be the directory of a whole domain. */
 static bool is_below_home(struct slice place, const char *account)
 {
-    static const char *const names[] = {"Maildir", ".maildir", "mail"};
-    size_t start = place.n;
-
-    while (start > 0 && place.p[start - 1] != '/')
-        start--;
-    struct slice last = slice_from(place, start), user = slice_str(account);
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (slice_ieq(last, slice_str(names[i])))
-            return !slice_ieq(last, slice_first(user, slice_find(user, '@')));
-    return false;
+    const struct slice last = slice_from(place, last_part_start(place, '/')), user = slice_str(account);
+    return words_have("Maildir .maildir mail", last) && !slice_ieq(last, slice_first(user, slice_find(user, '@')));
 }
 
 int dovecot_scripts_read(const char *place, const char *account, struct dovecot_scripts *scripts_r)

@@ -209,10 +209,8 @@ static void flags_take(struct imap *im, struct reply *r, struct source_message *
 static int64_t date_take(struct reply *r)
 {
     int64_t ms = 0;
-    struct imap_args a = {0};
-    while (r->in.n && r->in.p[0] == ' ')
-        r->in = slice_from(r->in, 1);
-    a.in = r->in;
+    r->in = slice_from(r->in, slice_span(r->in, " "));
+    struct imap_args a = {.in = r->in};
     imap_args_date_time(&a, &ms);
     reply_string(r);
     return ms;

@@ -36,8 +36,7 @@ static bool may_be_binary(struct slice message)
     if (slice_find(message, 0) < message.n)
         return true;
     while (message.n) {
-        struct slice line = slice_first(message, slice_find(message, '\n') + 1);
-        message = slice_from(message, line.n);
+        struct slice line = slice_take(&message, slice_find(message, '\n') + 1);
         if (is_crlf && line.p[line.n - 1] == '\n' && (line.n == 1 || line.p[line.n - 2] != '\r'))
             return true;
         in_field = line.p[0] == ' ' || line.p[0] == '\t' ? in_field : slice_istarts(line, field);

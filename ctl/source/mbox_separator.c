@@ -1,6 +1,8 @@
 #include "ctl/source/mbox_separator.h"
 
 #include "base/split.h"
+#include "base/text.h"
+#include "base/trim.h"
 #include "protocol/mime/date.h"
 
 #include <stdio.h>
@@ -22,10 +24,7 @@ static struct slice bom_skip(struct slice s)
 /* Takes a line off `rest` and returns it without its line end. */
 static struct slice line_take(struct slice *rest)
 {
-    struct slice line = split_next(rest, '\n');
-    while (line.n && line.p[line.n - 1] == '\r')
-        line.n--;
-    return line;
+    return trim_end(split_next(rest, '\n'), "\r");
 }
 
 bool mbox_is_from_line(struct slice rest)
@@ -44,17 +43,9 @@ static struct slice from_line_take(struct slice *rest)
     return slice_trim(slice_from(line_take(rest), 4));
 }
 
-static bool is_one_of(struct slice word, const char *const *list)
-{
-    while (*list && !slice_ieq(word, slice_str(*list)))
-        list++;
-    return *list != NULL;
-}
-
 static bool is_weekday(struct slice word)
 {
-    static const char *const days[] = {"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", NULL};
-    return is_one_of(word.n == 4 && word.p[3] == ',' ? slice_first(word, 3) : word, days);
+    return words_have("Mon Tue Wed Thu Fri Sat Sun", word.n == 4 && word.p[3] == ',' ? slice_first(word, 3) : word);
 }
 
 /* In `pattern`, 9 stands for any digit. */
@@ -132,13 +123,13 @@ static bool starts_with_field(struct slice rest)
 }
 
 /* How many of these fields are in the run of header fields at the start of `rest`. */
-static unsigned fields_count(struct slice rest, const char *const *known)
+static unsigned fields_count(struct slice rest, const char *known)
 {
     unsigned count = 0;
     if (is_quoted_from(rest))
         line_take(&rest);
     while (field_name(rest).n) {
-        count += is_one_of(field_name(rest), known);
+        count += words_have(known, field_name(rest));
         do
             line_take(&rest);
         while (rest.n && (rest.p[0] == ' ' || rest.p[0] == '\t'));
@@ -149,15 +140,13 @@ static unsigned fields_count(struct slice rest, const char *const *known)
 /* Fields that prose, such as a timetable or a form, does not have after a "From " line. */
 static unsigned mail_fields_count(struct slice rest)
 {
-    static const char *const names[] = {"From",         "Message-ID",       "Received",   "Return-Path", "Delivered-To",
-                                        "MIME-Version", "X-Mozilla-Status", "X-GM-THRID", NULL};
-    return fields_count(rest, names);
+    return fields_count(rest,
+                        "From Message-ID Received Return-Path Delivered-To MIME-Version X-Mozilla-Status X-GM-THRID");
 }
 
 static unsigned known_fields_count(struct slice rest)
 {
-    static const char *const names[] = {"To", "Subject", "Date", NULL};
-    return fields_count(rest, names) + mail_fields_count(rest);
+    return fields_count(rest, "To Subject Date") + mail_fields_count(rest);
 }
 
 /* "From Berlin Tue Mar 5 10:15 2019" differs from a local user's mail only in the seconds and in what follows. */
@@ -217,10 +206,9 @@ bool mbox_separator_is_inside(struct slice rest)
 /* Whether the word looks like the name of a zone, and the date parser has no offset for it. */
 static bool is_unknown_zone(struct slice word)
 {
-    static const char *const universal[] = {"UTC", "GMT", "WET", NULL};
     char text[32];
     struct mime_date date;
-    if (word.n < 3 || word.n > 5 || is_one_of(word, universal))
+    if (word.n < 3 || word.n > 5 || words_have("UTC GMT WET", word))
         return false;
     for (size_t i = 0; i < word.n; i++)
         if (word.p[i] < 'A' || word.p[i] > 'Z')

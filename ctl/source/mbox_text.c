@@ -1,5 +1,6 @@
 #include "ctl/source/mbox_text.h"
 
+#include "base/text.h"
 #include "ctl/source/line_ends.h"
 
 enum { HASH_STEP = 1 << 15 };
@@ -33,11 +34,8 @@ void mbox_text_unquote(struct buf *text)
 /* Those releases removed only the first line of these fields, and always unquoted. */
 static bool was_removed(struct slice line)
 {
-    static const char *const names[] = {"X-IMAPbase:", "X-IMAP:", "X-UID:", "Status:", "X-Status:", "X-Keywords:"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (slice_istarts(line, slice_str(names[i])))
-            return true;
-    return false;
+    return words_have("X-IMAPbase: X-IMAP: X-UID: Status: X-Status: X-Keywords:",
+                      slice_first(line, slice_find(line, ':') + 1));
 }
 
 struct body_hash mbox_text_earlier_hash(struct slice text)

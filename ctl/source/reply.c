@@ -2,8 +2,7 @@
 
 static void blanks_skip(struct reply *r)
 {
-    while (r->in.n && r->in.p[0] == ' ')
-        r->in = slice_from(r->in, 1);
+    r->in = slice_from(r->in, slice_span(r->in, " "));
 }
 
 static bool is_atom(uint8_t c)
@@ -26,9 +25,7 @@ struct slice reply_atom(struct reply *r)
     blanks_skip(r);
     while (n < r->in.n && is_atom(r->in.p[n]))
         n++;
-    struct slice atom = slice_first(r->in, n);
-    r->in = slice_from(r->in, n);
-    return atom;
+    return slice_take(&r->in, n);
 }
 
 bool reply_word(struct reply *r, const char *word)
@@ -42,15 +39,8 @@ bool reply_word(struct reply *r, const char *word)
 
 uint64_t reply_number(struct reply *r)
 {
-    size_t n = 0;
-    uint64_t value = 0;
     blanks_skip(r);
-    while (n < r->in.n && r->in.p[n] >= '0' && r->in.p[n] <= '9')
-        n++;
-    if (n && slice_u64(slice_first(r->in, n), UINT64_MAX, &value) != 0)
-        value = 0;
-    r->in = slice_from(r->in, n);
-    return value;
+    return slice_u64_or(slice_take(&r->in, slice_span(r->in, ASCII_DIGITS)), UINT64_MAX, 0);
 }
 
 static struct slice quoted_take(struct reply *r)

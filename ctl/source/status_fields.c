@@ -220,8 +220,7 @@ static const struct known_field *known_find(struct slice name, unsigned kinds)
 
 static bool is_trace(struct slice name)
 {
-    return slice_ieq(name, SLICE_LITERAL("Received")) || slice_ieq(name, SLICE_LITERAL("Return-Path")) ||
-           slice_ieq(name, SLICE_LITERAL("Delivered-To"));
+    return words_have("Received Return-Path Delivered-To", name);
 }
 
 void status_fields_read(struct slice message, unsigned kinds, struct status_fields *fields_r)

@@ -55,8 +55,7 @@ static struct slice base_of(struct slice file)
 static struct slice fields_take(struct slice line, struct uidlist_entry *e)
 {
     for (;;) {
-        while (line.n && line.p[0] == ' ')
-            line = slice_from(line, 1);
+        line = slice_from(line, slice_span(line, " "));
         if (line.n == 0 || line.p[0] == ':')
             return slice_from(line, line.n ? 1 : 0);
         struct slice word = word_take(&line);

@@ -10,11 +10,8 @@
 /* Of what URLs have (RFC 3986), nothing that ends a line, a header or a JSON string. */
 static bool url_sane(const char *url)
 {
-    size_t n = strlen(url);
-    for (size_t i = 0; i < n; i++)
-        if (url[i] <= ' ' || url[i] >= 127 || strchr("\"\\<>^`{|}#", url[i]))
-            return false;
-    return n > 0 && n < ACME_URL_MAX;
+    const struct slice text = slice_str(url);
+    return text.n > 0 && text.n < ACME_URL_MAX && slice_is_visible(text, "\"\\<>^`{|}#");
 }
 
 bool acme_url_is_allowed(const char *directory, const char *url)

@@ -1,5 +1,7 @@
 #include "protocol/admin/readable.h"
 
+#include "base/trim.h"
+
 #include <ctype.h>
 #include <idn2.h>
 
@@ -77,10 +79,7 @@ static bool is_name_byte(uint8_t c)
 /* Local parts stay as they are, and may have "_" or "=". */
 static void word_write(struct slice word, struct buf *out)
 {
-    size_t start = word.n;
-
-    while (start > 0 && word.p[start - 1] != '@')
-        start--;
+    size_t start = last_part_start(word, '@');
     if (slice_has_any(word, "/\\") || slice_has_any(slice_from(word, start), "=_"))
         start = word.n;
     buf_append_slice(out, slice_first(word, start));

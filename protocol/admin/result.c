@@ -25,8 +25,7 @@ bool admin_result_judge(const struct admin_verb *verb, json_t *data)
             buf_printf(&counts, "%s %.*s is %lld", buf_len(&counts) ? "," : ":", (int)name.n, (const char *)name.p, n);
     }
     const bool passes = buf_len(&counts) == 0 && !(verb->fails_unless && !json_get_bool(data, verb->fails_unless));
-    buf_append_byte(&counts, 0);
     if (!passes && !verb->looks && !verb->checks && !admin_is_incomplete(data))
-        admin_incomplete(data, json_sprintf("The result is incomplete%s.", (const char *)buf_slice(&counts).p));
+        admin_incomplete(data, json_sprintf("The result is incomplete%s.", buf_terminate(&counts)));
     return passes;
 }

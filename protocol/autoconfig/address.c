@@ -1,5 +1,6 @@
 /* The address that a request is about: found strictly, in little text, without an XML parser. */
 #include "base/split.h"
+#include "base/trim.h"
 #include "protocol/autoconfig/setup.h"
 
 #include "base/percent.h"
@@ -59,11 +60,6 @@ static size_t find(struct slice in, struct slice what)
     return at ? (size_t)((const uint8_t *)at - in.p) : in.n;
 }
 
-static bool is_space(uint8_t c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
 bool setup_address_xml(struct slice body, char out[SETUP_ADDRESS_MAX])
 {
     static const struct slice open = {(const uint8_t *)"<EMailAddress>", 14};
@@ -73,10 +69,7 @@ bool setup_address_xml(struct slice body, char out[SETUP_ADDRESS_MAX])
     if (from == body.n || !slice_istarts(slice_from(rest, text.n), SLICE_LITERAL("</EMailAddress>")) ||
         find(rest, open) < rest.n)
         return false;
-    while (text.n > 0 && is_space(text.p[0]))
-        text = slice_from(text, 1);
-    while (text.n > 0 && is_space(text.p[text.n - 1]))
-        text.n--;
+    text = trim_both(text, TRIM_SPACE);
     return take(text, out);
 }
 

@@ -1,4 +1,5 @@
 /* A signature against its message and its key (RFC 6376 3.6.1, 6.1.2, 6.1.3; RFC 8301). */
+#include "base/trim.h"
 #include "protocol/dkim/internal.h"
 #include "protocol/dkim/tags.h"
 
@@ -92,9 +93,7 @@ static void own_field_canonical(const struct dkim_signature *s, struct buf *out)
     AUTO_BUF line = {};
     buf_append_slice(&line, slice_first(s->line, s->value_at));
     buf_append_slice(&line, slice_from(s->line, s->value_at + s->value_n));
-    struct slice all = buf_slice(&line);
-    while (all.n > 0 && (all.p[all.n - 1] == '\n' || all.p[all.n - 1] == '\r'))
-        all.n--;
+    const struct slice all = trim_end(buf_slice(&line), "\r\n");
     size_t colon = slice_find(all, ':');
     if (s->header_relaxed)
         dkim_value_canonical(slice_trim(slice_first(all, colon)), slice_from(all, colon + 1), out);

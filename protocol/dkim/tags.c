@@ -1,28 +1,11 @@
 #include "protocol/dkim/tags.h"
 
 #include "base/err.h"
+#include "base/trim.h"
 
 enum { TAGS_MAX = 64 };
 
-static bool is_space(uint8_t c)
-{
-    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
-static struct slice front_trim(struct slice s)
-{
-    while (s.n > 0 && is_space(s.p[0]))
-        s = slice_from(s, 1);
-    return s;
-}
-
-static struct slice trim(struct slice s)
-{
-    s = front_trim(s);
-    while (s.n > 0 && is_space(s.p[s.n - 1]))
-        s.n--;
-    return s;
-}
+static const char space[] = " \t\r\n";
 
 static bool name_good(struct slice s)
 {
@@ -32,14 +15,15 @@ static bool name_good(struct slice s)
 int dkim_tag_next(struct slice list, size_t *at, struct dkim_tag *tag_r)
 {
     struct slice rest = slice_from(list, *at);
-    if (front_trim(rest).n == 0)
+    if (trim_start(rest, space).n == 0)
         return ERR_NOTFOUND;
     struct slice one = slice_first(rest, slice_find(rest, ';'));
     size_t equals = slice_find(one, '=');
     *at += one.n + 1;
     if (equals == one.n)
         return ERR_INVALID;
-    *tag_r = (struct dkim_tag){trim(slice_first(one, equals)), trim(slice_from(one, equals + 1))};
+    *tag_r =
+        (struct dkim_tag){trim_both(slice_first(one, equals), space), trim_both(slice_from(one, equals + 1), space)};
     return name_good(tag_r->name) ? 0 : ERR_INVALID;
 }
 
@@ -71,7 +55,7 @@ bool dkim_tags_good(struct slice list)
 void dkim_value_pack(struct slice value, struct buf *out)
 {
     for (size_t i = 0; i < value.n; i++)
-        if (!is_space(value.p[i]))
+        if (!ascii_is_in(value.p[i], space))
             buf_append_byte(out, value.p[i]);
 }
 
@@ -82,6 +66,6 @@ bool dkim_item_next(struct slice value, size_t *at, struct slice *item_r)
     struct slice rest = slice_from(value, *at);
     *item_r = slice_first(rest, slice_find(rest, ':'));
     *at += item_r->n + 1;
-    *item_r = trim(*item_r);
+    *item_r = trim_both(*item_r, space);
     return true;
 }

@@ -83,9 +83,7 @@ void http_event_format(struct buf *out, const char *event, struct slice data)
     if (event)
         buf_printf(out, "event: %s\n", event);
     for (bool more = true; more;) {
-        size_t n = 0;
-        while (n < data.n && data.p[n] != '\r' && data.p[n] != '\n')
-            n++;
+        size_t n = slice_cspan(data, "\r\n");
         buf_append_str(out, "data: ");
         buf_append_slice(out, slice_first(data, n));
         buf_append_byte(out, '\n');

@@ -2,6 +2,7 @@
  *
  *   contentline = [group "."] name *(";" param) ":" value CRLF */
 #include "base/split.h"
+#include "base/trim.h"
 #include "protocol/ical/internal.h"
 
 #define BYTE_ORDER_MARK SLICE_LITERAL("\xef\xbb\xbf")
@@ -15,10 +16,7 @@ struct parser {
 
 struct slice ical_line_take(struct slice *rest)
 {
-    struct slice line = split_next(rest, '\n');
-    while (line.p && line.n > 0 && line.p[line.n - 1] == '\r')
-        line.n--;
-    return line;
+    return trim_end(split_next(rest, '\n'), "\r");
 }
 
 static bool is_continuation(struct slice rest)

@@ -1,7 +1,7 @@
 /* Escaping of TEXT values (RFC 5545 3.3.11, RFC 6350 3.4). Pure. */
 #include "base/utf8.h"
 #include "protocol/ical/internal.h"
-#include "protocol/mime/transfer.h"
+#include "protocol/mime/text.h"
 
 void ical_encode(struct slice text, const char *special, char mark, const char *codes, struct buf *out)
 {
@@ -53,16 +53,13 @@ bool ical_is_quoted_printable(const struct ical_node *property)
 
 struct slice ical_text(const struct ical_node *property)
 {
-    struct transfer t = {.kind = TRANSFER_QUOTED_PRINTABLE};
     struct buf decoded = {0};
     if (!property)
         return slice_make(NULL, 0);
     struct slice text = ical_unescape(property->arena, property->value);
     if (!ical_is_quoted_printable(property))
         return text;
-    transfer_feed(&t, text, &decoded);
-    transfer_end(&t, &decoded);
-    transfer_close(&t);
+    text_decode_quoted_printable(text, &decoded);
     return arena_take(property->arena, &decoded);
 }
 

@@ -1,6 +1,7 @@
 /* CATENATE (RFC 4469): pieces of messages that are here go into new ones, a portion at a time, as the backend takes them. */
 #include "base/arena_take.h"
 #include "base/percent.h"
+#include "base/trim.h"
 #include "protocol/body.h"
 #include "protocol/imap/incoming.h"
 #include "protocol/imap/layout.h"
@@ -84,9 +85,7 @@ static struct slice full_name(struct imap *im, const struct imap_url *u, const s
     struct slice stored;
     if (im->inbox_prefix) /* a URL has no levels then */
         return imap_layout_read(im, true, u->mailbox, &stored) == 0 ? stored : u->mailbox;
-    size_t n = selected->name.n;
-    while (n > 0 && selected->name.p[n - 1] != '/')
-        n--;
+    const size_t n = last_part_start(selected->name, '/');
     if (u->absolute || n == 0)
         return u->mailbox;
     struct buf name = {0};

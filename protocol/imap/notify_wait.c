@@ -1,5 +1,6 @@
 #include "protocol/imap/notify.h"
 
+#include "base/trim.h"
 #include "protocol/imap/push.h"
 
 #include <stdlib.h>
@@ -73,9 +74,7 @@ static struct notify_news *news_add(struct notify *n, const struct backend_chang
 /* The parent of what came or went is told, too (5.4): once. */
 static void parent_add(struct notify *n, const struct backend_change *c)
 {
-    size_t end = c->name.n;
-    while (end > 0 && c->name.p[end - 1] != '/')
-        end--;
+    size_t end = last_part_start(c->name, '/');
     if (end < 2)
         return;
     struct slice parent = slice_first(c->name, end - 1);

@@ -46,8 +46,7 @@ static void attached_begin(struct search_batch *b)
 /* A piece of it. Returns its octets. */
 static uint64_t attached_read(struct search_batch *b)
 {
-    struct slice piece = slice_first(b->text, PIECE);
-    b->text = slice_from(b->text, piece.n);
+    struct slice piece = slice_take(&b->text, PIECE);
     search_look_attached(&b->look, piece, b->text.n == 0);
     if (b->text.n == 0)
         bytes_unref(&b->attached);

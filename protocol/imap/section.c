@@ -1,5 +1,6 @@
 #include "protocol/imap/fetch.h"
 
+#include "base/text.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
 
@@ -59,8 +60,7 @@ static void pick_begin(struct section *s)
 /* Of what is left, into `built`. True: that was the last one. */
 static bool portion_make(struct section *s)
 {
-    struct slice in = slice_first(s->left, PORTION);
-    s->left = slice_from(s->left, in.n);
+    struct slice in = slice_take(&s->left, PORTION);
     bool last = s->left.n == 0 && s->n == 0;
     if (s->item->kind == FETCH_SECTION) {
         pick_feed(&s->pick, in, &s->built);
@@ -167,18 +167,15 @@ static bool again_step(struct section *s, struct body_reader *body)
 
 static int open_decoded(struct section *s, const struct mime_part *part, uint64_t size)
 {
-    static const char *const identity[] = {"", "7bit", "8bit", "binary"};
     if (s->item->path_n == 0)
         range_set(s, size, 0, size);
     else
         range_set(s, size, part->body_at, part->body_n);
     if (s->item->path_n == 0 || part->is_multipart || part->is_message)
         return 0;
-    for (size_t i = 0; i < sizeof identity / sizeof *identity; i++)
-        if (slice_ieq(part->encoding, slice_str(identity[i])))
-            return 0;
-    if (!slice_ieq(part->encoding, SLICE_LITERAL("base64")) &&
-        !slice_ieq(part->encoding, SLICE_LITERAL("quoted-printable")))
+    if (part->encoding.n == 0 || words_have("7bit 8bit binary", part->encoding))
+        return 0;
+    if (!words_have("base64 quoted-printable", part->encoding))
         return ERR_INVALID;
     if (crash_message_is_blocked())
         return ERR_UNAVAILABLE;
@@ -204,8 +201,7 @@ static int open_preview(struct section *s, struct slice summary, uint64_t size)
 
 static void look_step(struct section *s)
 {
-    struct slice in = slice_first(s->left, LOOK);
-    s->left = slice_from(s->left, in.n);
+    struct slice in = slice_take(&s->left, LOOK);
     bool more = preview_feed(s->preview, in);
     if (more && (s->left.n > 0 || s->n > 0))
         return;

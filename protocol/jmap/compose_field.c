@@ -1,6 +1,7 @@
 /* Header fields from their parsed forms. Pure. */
 #include "protocol/jmap/compose_field.h"
 
+#include "base/trim.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/date.h"
 #include "protocol/mime/fold.h"
@@ -80,9 +81,7 @@ static bool is_domain(struct slice s)
 static void email_write(struct slice email, bool has_name, struct buf *out)
 {
     AUTO_BUF text = {};
-    size_t at = email.n;
-    while (at > 0 && email.p[at - 1] != '@')
-        at--;
+    const size_t at = last_part_start(email, '@');
     bool has_domain = at > 0 && is_domain(slice_from(email, at));
     struct slice local = slice_first(email, has_domain ? at - 1 : email.n);
     if (email.n == 0 || mime_is_dot_atom(local) || is_quoted_string(local))

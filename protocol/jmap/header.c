@@ -135,9 +135,7 @@ static json_t *decoded_json(struct slice text)
 
 static json_t *text_json(struct slice line)
 {
-    while (line.n > 0 && (line.p[0] == ' ' || line.p[0] == '\t'))
-        line = slice_from(line, 1);
-    return decoded_json(line);
+    return decoded_json(slice_from(line, slice_span(line, " \t")));
 }
 
 /* ---- Addresses and GroupedAddresses ---- */

@@ -1,4 +1,5 @@
 /* EmailBodyValue objects (RFC 8621 section 4.1.4): text parts as UTF-8. Pure. */
+#include "base/split.h"
 #include "base/utf8.h"
 #include "protocol/jmap/message_internal.h"
 #include "protocol/mime/readable.h"
@@ -70,11 +71,7 @@ static struct slice whole_tags(struct slice html)
 
 static bool encoding_is_known(struct slice encoding)
 {
-    static const char *const known[] = {"7bit", "8bit", "binary", "base64", "quoted-printable"};
-    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (slice_eq(encoding, slice_str(known[i])))
-            return true;
-    return false;
+    return split_has(SLICE_LITERAL("7bit 8bit binary base64 quoted-printable"), ' ', encoding);
 }
 
 static json_t *value_json(struct jmap_reader *r, const struct jmap_part *p)

@@ -1,9 +1,11 @@
 /* Message encryption for Web Push (RFC 8291). Any thread. */
 #include "protocol/jmap/webpush.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/trim.h"
 
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -35,13 +37,10 @@ static EVP_PKEY *public_key_new(const uint8_t point[WEBPUSH_POINT_SIZE])
 
 static bool bytes_parse(struct slice text, uint8_t *out, size_t n)
 {
-    struct buf decoded = {0};
-    while (text.n > 0 && text.p[text.n - 1] == '=')
-        text.n--;
-    bool is_valid = base64url_decode(text, n, &decoded) == 0 && buf_len(&decoded) == n;
+    AUTO_SECRET decoded = {};
+    bool is_valid = base64url_decode(trim_end(text, "="), n, &decoded) == 0 && buf_len(&decoded) == n;
     if (is_valid)
         memcpy(out, decoded.base, n);
-    buf_wipe(&decoded);
     return is_valid;
 }
 

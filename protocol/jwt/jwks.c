@@ -4,6 +4,7 @@
 #include "base/base64.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/trim.h"
 
 #include <openssl/core_names.h>
 #include <openssl/err.h>
@@ -28,10 +29,8 @@ size_t jwk_coordinate_size(enum jwk_type type)
 /* Appends the member's bytes and returns their number; 0 if it is malformed. Padding is tolerated. */
 static size_t bytes_read(const json_t *jwk, const char *name, struct buf *out)
 {
-    struct slice text = json_get_slice(jwk, name);
+    struct slice text = trim_end(json_get_slice(jwk, name), "=");
     size_t before = buf_len(out);
-    while (text.n > 0 && text.p[text.n - 1] == '=')
-        text.n--;
     return base64url_decode(text, NUMBER_BYTES_MAX, out) == 0 ? buf_len(out) - before : 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/base64.h"
 #include "base/json.h"
+#include "base/text.h"
 
 #include <openssl/ec.h>
 #include <openssl/err.h>
@@ -66,10 +67,8 @@ void jwt_close(struct jwt *jwt)
 /* RFC 9068 2.1, and the generic types that most providers use instead. */
 static bool is_access_token_type(struct slice type)
 {
-    if (slice_istarts(type, SLICE_LITERAL("application/")))
-        type = slice_from(type, strlen("application/"));
-    return slice_ieq(type, SLICE_LITERAL("at+jwt")) || slice_ieq(type, SLICE_LITERAL("jwt")) ||
-           slice_ieq(type, SLICE_LITERAL("jose"));
+    (void)slice_iskip(&type, "application/");
+    return words_have("at+jwt jwt jose", type);
 }
 
 const char *jwt_header_check(const struct jwt *jwt)

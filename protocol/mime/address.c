@@ -112,10 +112,7 @@ static void atom_read(struct address_parser *p, struct buf *out)
 /* The position of the next of these characters, or the end. */
 static size_t find_any(const struct address_parser *p, const char *set)
 {
-    size_t at = p->at;
-    while (at < p->in.n && (p->in.p[at] == 0 || !strchr(set, p->in.p[at])))
-        at++;
-    return at;
+    return p->at + slice_cspan(slice_from(p->in, p->at), set);
 }
 
 /* Whether the comma at p->at is one of `Doe, Jo <a@b>`: plain words follow it, and then an address in brackets. */

@@ -6,6 +6,8 @@
  *   "--" boundary ["--"] *LWSP-char CRLF */
 #include "protocol/mime/binary.h"
 
+#include "base/split.h"
+#include "base/trim.h"
 #include "protocol/mime/build.h"
 #include "protocol/mime/charset_label.h"
 #include "protocol/mime/fold.h"
@@ -249,9 +251,7 @@ static bool type_read(struct part *p, struct slice value)
     bool valid = slash > 0 && slash + 1 < v.token.n;
     p->is_text = !valid || slice_istarts(v.token, SLICE_LITERAL("text/"));
     if (valid && slice_istarts(v.token, SLICE_LITERAL("multipart/"))) {
-        struct slice boundary = mime_value_param(&v, "boundary");
-        while (boundary.n > 0 && boundary.p[boundary.n - 1] == ' ')
-            boundary.n--;
+        const struct slice boundary = trim_end(mime_value_param(&v, "boundary"), " ");
         if (boundary.n > 0 && boundary.n <= MIME_BOUNDARY_MAX)
             buf_append_slice(&p->boundary, boundary);
         p->kind = MIME_MULTIPART;
@@ -260,9 +260,9 @@ static bool type_read(struct part *p, struct slice value)
     } else if (valid && slice_istarts(v.token, SLICE_LITERAL("message/"))) {
         p->is_message_type = true;
         p->is_global = slice_eq(v.token, SLICE_LITERAL("message/global"));
-        p->is_report = slice_eq(v.token, SLICE_LITERAL("message/delivery-status")) ||
-                       slice_eq(v.token, SLICE_LITERAL("message/disposition-notification")) ||
-                       slice_eq(v.token, SLICE_LITERAL("message/feedback-report"));
+        p->is_report =
+            split_has(SLICE_LITERAL("message/delivery-status message/disposition-notification message/feedback-report"),
+                      ' ', v.token);
         if (slice_eq(v.token, SLICE_LITERAL("message/rfc822")) || p->is_global)
             p->kind = MIME_MESSAGE;
     } else {

@@ -1,6 +1,7 @@
 #include "protocol/mime/build.h"
 
 #include "base/arena_take.h"
+#include "base/trim.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
 
@@ -178,9 +179,7 @@ static void type_read(struct mime_content *c, struct slice value)
     node->params = params_encode(c->b, &v, &node->param_n);
     node->kind = kind_of(node);
     if (node->kind == MIME_MULTIPART) {
-        struct slice boundary = mime_value_param(&v, "boundary");
-        while (boundary.n > 0 && boundary.p[boundary.n - 1] == ' ')
-            boundary.n--;
+        const struct slice boundary = trim_end(mime_value_param(&v, "boundary"), " ");
         if (boundary.n <= MIME_BOUNDARY_MAX)
             node->boundary = arena_copy(&c->b->arena, boundary);
     }

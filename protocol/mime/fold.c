@@ -79,8 +79,7 @@ static void field_fold(struct slice field, struct buf *out)
 
 static bool names_author(struct slice name)
 {
-    if (slice_istarts(name, SLICE_LITERAL("Resent-")))
-        name = slice_from(name, strlen("Resent-"));
+    (void)slice_iskip(&name, "Resent-");
     return slice_ieq(name, SLICE_LITERAL("From")) || slice_ieq(name, SLICE_LITERAL("Sender"));
 }
 

@@ -2,6 +2,8 @@
 
 #include "base/mem.h"
 #include "base/split.h"
+#include "base/text.h"
+#include "base/trim.h"
 #include "protocol/mime/line_scan.h"
 #include "protocol/mime/text.h"
 
@@ -85,10 +87,7 @@ bool idn_labels_valid(struct slice domain)
 
 void idn_form_write(struct slice address, enum idn_form form, struct buf *out)
 {
-    size_t at = address.n;
-
-    while (at > 0 && address.p[at - 1] != '@')
-        at--;
+    const size_t at = last_part_start(address, '@');
     local_write(slice_first(address, at), form, out);
     domain_write(slice_from(address, at), out);
 }
@@ -160,14 +159,8 @@ bool idn_respell(struct slice text, struct buf *out)
 
 static bool is_address_field(struct slice name)
 {
-    static const char *const names[] = {"From", "Sender", "Reply-To", "To", "Cc", "Bcc", "Disposition-Notification-To"};
-
-    if (slice_istarts(name, SLICE_LITERAL("Resent-")))
-        name = slice_from(name, strlen("Resent-"));
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (slice_ieq(name, slice_str(names[i])))
-            return true;
-    return false;
+    (void)slice_iskip(&name, "Resent-");
+    return words_have("From Sender Reply-To To Cc Bcc Disposition-Notification-To", name);
 }
 
 static void domains_write(struct slice line, struct buf *out)

@@ -2,6 +2,7 @@
  * only where a byte is out of place. */
 #include "protocol/mime/repair.h"
 
+#include "base/trim.h"
 #include "protocol/mime/build.h"
 #include "protocol/mime/line_scan.h"
 
@@ -76,10 +77,7 @@ static bool held_line_end(struct mime_repair *r, struct buf *out)
 {
     struct slice held = r->line.base ? buf_slice(&r->line) : SLICE_LITERAL("");
     bool has_lf = held.n > 0 && held.p[0] == '\n';
-    struct slice line = slice_from(held, has_lf ? 1 : 0);
-
-    while (line.n > 0 && line.p[line.n - 1] == '\r')
-        line.n--;
+    struct slice line = trim_end(slice_from(held, has_lf ? 1 : 0), "\r");
     if (line.n == 0 || !mime_binary_scanner_is_delimiter(r->scanner, line)) {
         held_line_put(r, held, out);
         return false;

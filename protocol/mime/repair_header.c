@@ -85,10 +85,7 @@ static size_t name_feed(struct header_repair *h, struct slice in, struct buf *ou
 {
     struct slice name = buf_slice(&h->name), room = slice_first(in, MIME_REPAIR_NAME_MAX - name.n);
     bool after_blank = name.p && name.n > 0 && ascii_is_blank(name.p[name.n - 1]);
-    size_t n = 0;
-
-    while (!after_blank && n < room.n && room.p[n] > ' ' && room.p[n] <= '~' && room.p[n] != ':')
-        n++;
+    size_t n = after_blank ? 0 : slice_span_visible(room, ":");
     while (n < room.n && ascii_is_blank(room.p[n]))
         n++;
     buf_append(&h->name, in.p, n);

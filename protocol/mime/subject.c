@@ -12,9 +12,7 @@ static size_t blob(struct slice s)
 {
     if (s.n == 0 || s.p[0] != '[')
         return 0;
-    size_t n = 1;
-    while (n < s.n && s.p[n] != '[' && s.p[n] != ']')
-        n++;
+    const size_t n = 1 + slice_cspan(slice_from(s, 1), "[]");
     return n < s.n && s.p[n] == ']' ? n + 1 + slice_span(slice_from(s, n + 1), " ") : 0;
 }
 

@@ -1,5 +1,6 @@
 #include "protocol/mime/verdict.h"
 
+#include "base/text.h"
 #include "protocol/mime/record.h"
 #include "protocol/mime/text.h"
 
@@ -47,17 +48,10 @@ static bool is_from(struct slice name)
 
 static bool is_shown(struct slice name)
 {
-    static const char *const names[] = {"From",       "Sender",       "Reply-To",      "To",         "Cc",
-                                        "Bcc",        "Subject",      "Date",          "Message-ID", "In-Reply-To",
-                                        "References", "MIME-Version", "DKIM-Signature"};
-    static const char *const prefixes[] = {"Content-", "List-", "Resent-"};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (slice_ieq(name, slice_str(names[i])))
-            return true;
-    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
-        if (slice_istarts(name, slice_str(prefixes[i])))
-            return true;
-    return false;
+    static const char names[] =
+        "From Sender Reply-To To Cc Bcc Subject Date Message-ID In-Reply-To References MIME-Version DKIM-Signature";
+    return words_have(names, name) ||
+           words_have("Content- List- Resent-", slice_first(name, slice_find(name, '-') + 1));
 }
 
 /* Empty after the last one. */

@@ -64,8 +64,7 @@ static bool is_confidential(const char *uri)
 
 static int given_parse(struct slice token, struct oauth_credentials *c, struct err_detail *e)
 {
-    if (slice_istarts(token, SLICE_LITERAL("Bearer ")))
-        token = slice_from(token, strlen("Bearer "));
+    (void)slice_iskip(&token, "Bearer ");
     if (!is_token(token))
         return err_set(e, ERR_INVALID, "expected a JSON object with OAuth credentials, or an access token on one line");
     c->secret = mem_strndup(token);
@@ -141,8 +140,7 @@ int oauth_credentials_parse(struct slice text, struct oauth_credentials *credent
     *credentials_r = (struct oauth_credentials){0};
     if (text.n > OAUTH_CREDENTIALS_MAX)
         return err_set(e, ERR_INVALID, "the credentials are larger than %d bytes", OAUTH_CREDENTIALS_MAX);
-    if (slice_istarts(text, SLICE_LITERAL("\ufeff")))
-        text = slice_from(text, 3);
+    (void)slice_iskip(&text, "\ufeff");
     if (!slice_istarts(space_trim(text), SLICE_LITERAL("{")))
         return given_parse(space_trim(text), credentials_r, e);
     json_auto_t *file = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);

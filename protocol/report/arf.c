@@ -1,5 +1,6 @@
 #include "protocol/report/arf.h"
 
+#include "base/text.h"
 #include "protocol/mime/first_value.h"
 #include "protocol/mime/transfer.h"
 
@@ -50,8 +51,7 @@ bool arf_read(const struct arf_parts *parts, struct slice report, struct slice o
     const struct slice type = header_first_value(buf_slice(&fields), "Feedback-Type");
     const struct slice of_microsoft = header_first_value(buf_slice(header_r), "X-HmXmrOriginalRecipient");
     const struct slice recipient = header_first_value(buf_slice(&fields), "Original-Rcpt-To");
-    const bool is_complaint = slice_ieq(type, SLICE_LITERAL("abuse")) || slice_ieq(type, SLICE_LITERAL("fraud")) ||
-                              slice_ieq(type, SLICE_LITERAL("virus")) || (report.n == 0 && of_microsoft.n > 0);
+    const bool is_complaint = words_have("abuse fraud virus", type) || (report.n == 0 && of_microsoft.n > 0);
     buf_append_slice(recipient_r, recipient.n ? recipient : of_microsoft);
     return is_complaint;
 }

@@ -2,6 +2,7 @@
  * ignored, so that the schemas of RFC 7489, its drafts and RFC 9990 all work. */
 #include "protocol/report/internal.h"
 
+#include "base/trim.h"
 #include "base/utf8.h"
 
 #include <arpa/inet.h>
@@ -100,15 +101,6 @@ static void *limited_malloc(size_t n)
 }
 
 /* ---- values ---- */
-
-static struct slice trimmed(struct slice s)
-{
-    while (s.n && isspace(s.p[0]))
-        s = slice_from(s, 1);
-    while (s.n && isspace(s.p[s.n - 1]))
-        s.n--;
-    return s;
-}
 
 static int64_t time_read(struct slice value)
 {
@@ -223,7 +215,7 @@ static void element_ended(void *arg, const XML_Char *)
     struct xml_reader *x = arg;
     if (is_stopped(x))
         return;
-    int rc = value_take(x, x->path[x->depth--], trimmed(buf_slice(&x->value)));
+    int rc = value_take(x, x->path[x->depth--], trim_both(buf_slice(&x->value), TRIM_SPACE));
     if (rc || x->complete)
         stop(x, rc);
 }

@@ -1,5 +1,7 @@
 #include "protocol/report/mail.h"
 
+#include "base/split.h"
+#include "base/text.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/record.h"
 #include "protocol/mime/results.h"
@@ -38,15 +40,8 @@ static void name_find(struct slice params, uint64_t n, const char *key, char out
 
 static bool has_report_format(const struct mime_record *part, const char *name)
 {
-    static const char *const subtypes[] = {"xml", "gzip", "x-gzip", "zip", "x-zip", "x-zip-compressed", "json"};
-    static const char *const endings[] = {".xml", ".gz", ".gzip", ".zip", ".json"};
-    for (size_t i = 0; i < sizeof subtypes / sizeof subtypes[0]; i++)
-        if (slice_eq(part->subtype, slice_str(subtypes[i])))
-            return true;
-    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++)
-        if (slice_ieq(slice_str(strrchr(name, '.')), slice_str(endings[i])))
-            return true;
-    return false;
+    return split_has(SLICE_LITERAL("xml gzip x-gzip zip x-zip x-zip-compressed json"), ' ', part->subtype) ||
+           words_have(".xml .gz .gzip .zip .json", slice_str(strrchr(name, '.')));
 }
 
 /* The second field of "receiver!policy-domain!begin!end.xml.gz"; empty if the name has another form. */

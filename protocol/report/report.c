@@ -1,5 +1,6 @@
 #include "protocol/report/internal.h"
 
+#include "base/trim.h"
 #include "protocol/dmarc/dmarc.h"
 
 #include <ctype.h>
@@ -21,11 +22,8 @@ const char *report_text(struct report *r, struct slice text)
 /* Without a byte order mark and leading white space. */
 static struct slice content_of(struct slice text)
 {
-    if (slice_istarts(text, SLICE_LITERAL("\xef\xbb\xbf")))
-        text = slice_from(text, 3);
-    while (text.n && isspace(text.p[0]))
-        text = slice_from(text, 1);
-    return text;
+    (void)slice_iskip(&text, "\xef\xbb\xbf");
+    return trim_start(text, TRIM_SPACE);
 }
 
 static int content_read(struct slice text, struct report *r, struct err_detail *e)

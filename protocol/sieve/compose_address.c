@@ -1,6 +1,7 @@
 #include "protocol/sieve/compose_address.h"
 
 #include "base/percent.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/compose.h"
@@ -142,20 +143,13 @@ static struct sieve_strings recipients_list(const struct mailto_parser *p, bool 
 /* Fields that the notification sets itself, or that would forge its origin or its path. */
 static bool is_reserved(struct slice name)
 {
-    static const char *const names[] = {
-        "auto-submitted",        "received",   "message-id", "date",       "bcc",
-        "in-reply-to",           "references", "from",       "sender",     "return-path",
-        "mime-version",          "precedence", "importance", "x-priority", "dkim-signature",
-        "authentication-results"};
-    static const char *const prefixes[] = {"resent-", "content-", "arc-", "x-sieve"};
+    static const char names[] =
+        "auto-submitted received message-id date bcc in-reply-to references from sender return-path mime-version "
+        "precedence importance x-priority dkim-signature authentication-results";
 
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (slice_ieq(name, slice_str(names[i])))
-            return true;
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
-        if (slice_istarts(name, slice_str(prefixes[i])))
-            return true;
-    return false;
+    return words_have(names, name) ||
+           words_have("resent- content- arc-", slice_first(name, slice_find(name, '-') + 1)) ||
+           slice_istarts(name, SLICE_LITERAL("x-sieve"));
 }
 
 /* The first subject, body and Reply-To count. */

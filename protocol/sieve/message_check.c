@@ -3,6 +3,7 @@
 #include "protocol/sieve/message_internal.h"
 
 #include "base/err.h"
+#include "base/trim.h"
 #include "protocol/mime/build.h"
 
 const char *const sieve_part_limits[PART_LIMITS] = {
@@ -46,10 +47,7 @@ static bool params_truncated(const struct sieve_header *h, const char *name)
 
 static struct slice boundary_of(const struct mime_value *type)
 {
-    struct slice boundary = mime_value_param(type, "boundary");
-    while (boundary.n > 0 && boundary.p[boundary.n - 1] == ' ')
-        boundary.n--;
-    return boundary;
+    return trim_end(mime_value_param(type, "boundary"), " ");
 }
 
 /* The summary shows a composite part that it cannot open as application/octet-stream or text/plain. */

@@ -1,6 +1,7 @@
 /* The decoded forms of a header field. Each is computed once, under the lock of the field's cache. Any thread. */
 #include "protocol/sieve/message_internal.h"
 
+#include "base/trim.h"
 #include "base/utf8.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/date.h"
@@ -58,9 +59,7 @@ static struct slice words_decode(struct slice raw, struct arena *a)
 
 static void text_decode(struct sieve_decoded *d, struct arena *a)
 {
-    d->text = words_decode(d->raw, a);
-    while (d->text.n > 0 && (d->text.p[d->text.n - 1] == ' ' || d->text.p[d->text.n - 1] == '\t'))
-        d->text.n--;
+    d->text = trim_end(words_decode(d->raw, a), " \t");
 }
 
 struct address_list {

@@ -6,6 +6,7 @@
  * somebody whose mail is copied, too, makes no endless loop, a field counts reports of reports. Others can write that field as well:
  * too high a number has the message refused, and none keeps it out of the journal. */
 #include "base/split.h"
+#include "base/utf8.h"
 #include "protocol/smtp/internal.h"
 
 #include "base/hash.h"
@@ -66,12 +67,8 @@ static void value_write(struct slice value, struct buf *out)
     AUTO_BUF line = {};
 
     header_unfold(value, &line);
-    struct slice v = buf_slice(&line);
-    size_t n = v.n;
-    if (n > VALUE_MAX)
-        for (n = VALUE_MAX; n > 0 && (v.p[n] & 0xc0) == 0x80;) /* within a character */
-            n--;
-    for (size_t i = 0; i < n; i++)
+    const struct slice v = utf8_cut(buf_slice(&line), VALUE_MAX);
+    for (size_t i = 0; i < v.n; i++)
         buf_append_byte(out, v.p[i] == '\t' ? ' ' : v.p[i] < ' ' || v.p[i] == 0x7f ? '?' : v.p[i]);
 }
 

@@ -8,6 +8,7 @@
  * refused. */
 #include "protocol/smtp/internal.h"
 
+#include "base/text.h"
 #include "protocol/backend_mailbox.h"
 #include "protocol/mime/line_scan.h"
 #include "protocol/mime/summary.h"
@@ -196,8 +197,7 @@ static uint64_t fingerprint_of(struct slice header, struct slice body)
     struct header_field f;
 
     for (size_t at = 0; header_next(header, &at, &f);)
-        if (slice_ieq(f.name, SLICE_LITERAL("message-id")) || slice_ieq(f.name, SLICE_LITERAL("from")) ||
-            slice_ieq(f.name, SLICE_LITERAL("subject")) || slice_ieq(f.name, SLICE_LITERAL("date")))
+        if (words_have("message-id from subject date", f.name))
             sum += checksum64(f.value);
     return sum;
 }

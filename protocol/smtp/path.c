@@ -135,8 +135,7 @@ static size_t route_skip(struct slice in)
         return 0;
     for (;;) {
         size_t start = ++i;
-        while (i < in.n && in.p[i] != ',' && in.p[i] != ':')
-            i++;
+        i += slice_cspan(slice_from(in, i), ",:");
         if (i >= in.n || !domain_valid(slice_make(in.p + start, i - start), true))
             return in.n + 1;
         if (in.p[i] == ':')

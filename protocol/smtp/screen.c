@@ -2,6 +2,7 @@
  * list does not admit it are removed from the transaction. If none is left, the message is refused. Otherwise they only retain it as
  * discarded mail: SMTP has one reply for all recipients, and a bounce could go to a forged address. */
 #include "base/order.h"
+#include "base/text.h"
 #include "protocol/smtp/recipient.h"
 
 #include "base/arena_take.h"
@@ -64,9 +65,7 @@ static bool author_add(void *arg, const struct mime_address *a)
 
 static bool is_impostor_field(struct slice name)
 {
-    return slice_ieq(name, SLICE_LITERAL("From")) || slice_ieq(name, SLICE_LITERAL("Reply-To")) ||
-           slice_ieq(name, SLICE_LITERAL("To")) || slice_ieq(name, SLICE_LITERAL("List-Id")) ||
-           slice_ieq(name, SLICE_LITERAL(IMPOSTOR_FIELD));
+    return words_have("From Reply-To To List-Id", name) || slice_ieq(name, SLICE_LITERAL(IMPOSTOR_FIELD));
 }
 
 void smtp_screen_authors_read(struct smtp *m, struct slice header)

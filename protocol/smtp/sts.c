@@ -105,8 +105,7 @@ enum { ENFORCE_S = 14 * 24 * 3600, OTHERWISE_S = 24 * 3600 }; /* a mistake in a 
 
 static bool is_host(struct slice name)
 {
-    if (slice_istarts(name, SLICE_LITERAL("*.")))
-        name = slice_from(name, 2);
+    (void)slice_iskip(&name, "*.");
     return name.n > 0 && name.n < 254 && name.p[0] != '.' && slice_has(name, '.') && slice_is_alnum(name, "-.");
 }
 

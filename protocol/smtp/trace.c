@@ -37,8 +37,7 @@ static void helo_write(const char *helo, struct buf *out)
 {
     for (; *helo; helo++) {
         uint8_t c = (uint8_t)*helo;
-        bool plain = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || strchr("-._:[]", c);
-        buf_append_byte(out, plain ? c : '?');
+        buf_append_byte(out, ascii_is_alnum(c) || ascii_is_in(c, "-._:[]") ? c : '?');
     }
 }
 

@@ -1,4 +1,5 @@
 #include "base/percent.h"
+#include "base/trim.h"
 #include "protocol/spf/internal.h"
 
 #include <ctype.h>
@@ -28,8 +29,7 @@ static size_t macro_read(struct slice in, struct macro *m)
     m->reverse = at < in.n && tolower(in.p[at]) == 'r';
     at += m->reverse;
     size_t from = at;
-    while (at < in.n && ascii_is_in(in.p[at], delimiters))
-        at++;
+    at += slice_span(slice_from(in, at), delimiters);
     m->cut = at > from ? slice_make(in.p + from, at - from) : SLICE_LITERAL(".");
     return at < in.n && in.p[at] == '}' ? at + 1 : 0;
 }
@@ -192,8 +192,6 @@ bool spf_domain_good(struct slice text)
                 return i > 0 && text.p[i - 1] == '%';
     if (text.p[text.n - 1] == '.')
         text.n--;
-    size_t dot = text.n;
-    while (dot > 0 && text.p[dot - 1] != '.')
-        dot--;
+    const size_t dot = last_part_start(text, '.');
     return dot > 0 && top_label_good(slice_from(text, dot));
 }

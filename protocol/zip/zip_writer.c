@@ -2,6 +2,7 @@
 #include "protocol/zip/zip_writer.h"
 
 #include "base/split.h"
+#include "base/text.h"
 
 #include <time.h>
 #include <zlib.h>
@@ -31,12 +32,9 @@ enum {
 /* CON, NUL, COM1 and so on, with any extension. */
 static bool is_windows_device(struct slice name)
 {
-    static const char *const devices[] = {"CON", "PRN", "AUX", "NUL", "COM", "LPT"};
-    struct slice stem = slice_trim(slice_first(name, slice_find(name, '.')));
-    for (size_t i = 0; i < sizeof devices / sizeof *devices; i++)
-        if (slice_istarts(stem, slice_str(devices[i])))
-            return i < 4 ? stem.n == 3 : stem.n == 4 && stem.p[3] >= '0' && stem.p[3] <= '9';
-    return false;
+    const struct slice stem = slice_trim(slice_first(name, slice_find(name, '.')));
+    return words_have("CON PRN AUX NUL", stem) ||
+           (stem.n == 4 && words_have("COM LPT", slice_first(stem, 3)) && ascii_is_digit(stem.p[3]));
 }
 
 static void component_write(struct slice name, struct buf *out)

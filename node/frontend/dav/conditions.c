@@ -29,8 +29,7 @@ static struct slice take(struct slice *rest, uint8_t delimiter)
 /* Proxies that compress make an ETag weak, and some clients drop its quotes. */
 static struct slice bare(struct slice tag)
 {
-    if (slice_istarts(tag, SLICE_LITERAL("W/")))
-        tag = slice_from(tag, 2);
+    (void)slice_iskip(&tag, "W/");
     return tag.n >= 2 && tag.p[0] == '"' ? slice_make(tag.p + 1, tag.n - 2) : tag;
 }
 

@@ -1,5 +1,6 @@
 /* Downloads (RFC 8620 section 6.2), whole or of one range. On the request's coroutine. */
 #include "base/percent.h"
+#include "base/split.h"
 #include "node/frontend/jmap/blob.h"
 #include "node/identity/auth/auth.h"
 #include "node/frontend/jmap/internal.h"
@@ -24,12 +25,9 @@ struct download {
  * style sheet, which neither `attachment` nor the response's own policy prevents. */
 static bool is_executed(const struct http_call *http)
 {
-    static const char *const passive[] = {"", "empty", "document", "iframe", "image", "audio", "video", "track"};
-    struct slice destination = http_call_header(http, "Sec-Fetch-Dest");
-    for (size_t i = 0; i < sizeof passive / sizeof *passive; i++)
-        if (slice_eq(destination, slice_str(passive[i])))
-            return false;
-    return true;
+    const struct slice passive = SLICE_LITERAL("empty document iframe image audio video track");
+    const struct slice destination = http_call_header(http, "Sec-Fetch-Dest");
+    return destination.n > 0 && !split_has(passive, ' ', destination);
 }
 
 static bool type_is_valid(const char *type)

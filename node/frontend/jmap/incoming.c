@@ -1,6 +1,7 @@
 /* The body of a new Email. On the request's coroutine. */
 #include "node/frontend/jmap/incoming.h"
 
+#include "base/trim.h"
 #include "protocol/jmap/message.h"
 #include "protocol/mime/date.h"
 #include "protocol/mime/text.h"
@@ -103,9 +104,7 @@ static bool piece_survey(void *arg, struct slice bytes)
 static bool received_parse(struct slice value, int64_t *ms_r)
 {
     struct mime_date date = {0};
-    size_t at = value.n;
-    while (at > 0 && value.p[at - 1] != ';')
-        at--;
+    const size_t at = last_part_start(value, ';');
     bool has_date = at > 0 && mime_date_parse(slice_from(value, at), &date);
     *ms_r = date.ms;
     return has_date;

@@ -18,9 +18,8 @@ const char *jmap_push_url_check(struct slice url)
     const struct slice scheme = SLICE_LITERAL("https://");
     if (!slice_eq(slice_first(url, scheme.n), scheme))
         return "the URL must begin with https://";
-    for (size_t i = 0; i < url.n; i++)
-        if (url.p[i] <= ' ' || url.p[i] >= 0x7f || url.p[i] == '\\' || i >= JMAP_PUSH_URL_MAX)
-            return "the URL must be printable ASCII of at most 2048 bytes";
+    if (!slice_is_visible(url, "\\") || url.n > JMAP_PUSH_URL_MAX)
+        return "the URL must be printable ASCII of at most 2048 bytes";
     struct url parsed;
     if (url_parse(url, &parsed, NULL))
         return "the URL must have a valid host and port, and no credentials";

@@ -49,11 +49,7 @@ static bool text_take(struct slice text, const char *never, char *out, size_t n)
     for (size_t i = 0; i < text.n; i++)
         if (text.p[i] >= 127 || strchr(never, text.p[i]))
             return false;
-    if (text.n == 0 || text.n >= n)
-        return false;
-    memcpy(out, text.p, text.n);
-    out[text.n] = 0;
-    return true;
+    return text.n > 0 && text.n < n && slice_copy(out, n, text);
 }
 
 static bool known(const struct certificates_wish *w, const char *name)

@@ -262,9 +262,8 @@ static int status_error(const struct s3_response *r, enum s3_retry *retry_r, str
     s3_text_append(code, CODE_MAX, &said);
     buf_append_str(&said, message.n ? ": " : "");
     s3_text_append(message, MESSAGE_MAX, &said);
-    buf_append_byte(&said, 0);
     err_set(e, v.error, "%s%s%s (HTTP %ld%s)", v.meaning, permission ? "; the key must be valid and allowed " : "",
-            permission ? permission : "", r->status, (const char *)buf_slice(&said).p);
+            permission ? permission : "", r->status, buf_terminate(&said));
     *retry_r = v.retry;
     return v.error;
 }

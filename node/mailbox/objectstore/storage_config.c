@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "base/split.h"
+#include "base/trim.h"
 #include "base/url.h"
 #include "node/core/runtime/fetch.h"
 #include "replication/replication.h"
@@ -84,10 +85,7 @@ static int bucket_set(struct storage_config *c, struct slice value, struct err_d
 
 static int prefix_set(struct storage_config *c, struct slice value, struct err_detail *e)
 {
-    while (value.n && value.p[0] == '/')
-        value = slice_from(value, 1);
-    while (value.n && value.p[value.n - 1] == '/')
-        value.n--;
+    value = trim_both(value, "/");
     if (value.n && !storage_path_is_valid(value))
         return err_set(e, ERR_INVALID, "--prefix must be a path such as mail/eu, of ASCII letters, digits, . _ and -");
     text_store(value, c->prefix);

@@ -59,8 +59,7 @@ static int secret_read(struct storage_config *c, struct err_detail *e)
     if (!text)
         return err_set(e, ERR_INVALID, "no secret key: enter it at the prompt, or pass it on standard input");
     struct slice secret = slice_make(text, strcspn(text, "\r\n"));
-    if (slice_istarts(secret, SLICE_LITERAL("\xef\xbb\xbf")))
-        secret = slice_from(secret, 3);
+    (void)slice_iskip(&secret, "\xef\xbb\xbf");
     const int rc = storage_config_set(c, "secret_key", secret, e);
     mem_wipe(text, strlen(text));
     return rc;

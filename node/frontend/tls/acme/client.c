@@ -70,10 +70,7 @@ unsigned client_retry_read(struct slice field, struct slice date, int64_t now_s)
         http_date_read(date, &now_s);
         return at_s <= now_s ? 0 : at_s - now_s < RETRY_MAX_S ? (unsigned)(at_s - now_s) : RETRY_MAX_S;
     }
-    for (size_t i = 0; i < field.n; i++)
-        if (field.p[i] < '0' || field.p[i] > '9')
-            return 0;
-    if (field.n == 0)
+    if (field.n == 0 || slice_span(field, ASCII_DIGITS) < field.n)
         return 0;
     return slice_u64(field, RETRY_MAX_S, &s) == 0 ? (unsigned)s : RETRY_MAX_S;
 }
