@@ -129,12 +129,12 @@ static int checkpoint_write(struct archive *a, bool is_last)
             json_object_set_new(row, numbers[k].key, json_integer((json_int_t)*number_of(m, k)));
         json_array_append_new(rows, row);
     }
-    json_t *root = json_pack("{s:i, s:s, s:O, s:b, s:O, s:o}", "version", CHECKPOINT_VERSION, "format", a->format->name,
-                             "owner", a->owner, "closed", is_last, "paths", a->own_paths, "mailboxes", rows);
+    json_auto_t *root =
+        json_pack("{s:i, s:s, s:O, s:b, s:O, s:o}", "version", CHECKPOINT_VERSION, "format", a->format->name, "owner",
+                  a->owner, "closed", is_last, "paths", a->own_paths, "mailboxes", rows);
     char *text = json_dumps(root, JSON_COMPACT);
     int error = text ? archive_file_replace(a, a->dir, CHECKPOINT_FILE, slice_str(text)) : ENOMEM;
     free(text);
-    json_decref(root);
     return write_failed(a, CHECKPOINT_FILE, error);
 }
 

@@ -59,11 +59,8 @@ static json_t *single_parse(const char **at)
         return json_object();
     if (take(at, "{"))
         return object_parse(at);
-    json_t *items = take(at, "[") ? type_parse(at) : NULL;
-    if (items && take(at, "]"))
-        return json_pack("{s:s, s:o}", "type", "array", "items", items);
-    json_decref(items);
-    return NULL;
+    json_auto_t *items = take(at, "[") ? type_parse(at) : NULL;
+    return items && take(at, "]") ? json_pack("{s:s, s:O}", "type", "array", "items", items) : NULL;
 }
 
 /* Alternatives differ in their JSON type, and each keyword applies to one type only, so one schema can hold them all. */

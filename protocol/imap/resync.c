@@ -47,7 +47,7 @@ bool imap_resync_take(struct imap *im, struct imap_args *a, struct imap_resync *
 /* The highest UID of which the client knows how many are before it (3.2.5.2): the n-th numbers of both sets are a pair. */
 static uint32_t matched(const struct imap_resync *r, const struct uid_set *map)
 {
-    struct uid_set numbers = {0}, uids = {0};
+    AUTO(uid_set) numbers = {}, uids = {};
     uint64_t before = 0, number = 0, uid = 0;
     uint32_t best = 0;
     (void)imap_set_numbers(&r->match_numbers, true, map, &numbers);
@@ -73,8 +73,6 @@ static uint32_t matched(const struct imap_resync *r, const struct uid_set *map)
         i += number > n.last;
         j += uid > u.last;
     }
-    uid_set_close(&numbers);
-    uid_set_close(&uids);
     return best;
 }
 
@@ -82,7 +80,7 @@ static uint32_t matched(const struct imap_resync *r, const struct uid_set *map)
 static void gone_collect(struct imap *im, struct backend_view *v, uint64_t since, const struct uid_set *of)
 {
     struct imap_box *box = im->box;
-    struct uid_set expunged = {0}, present = {0};
+    AUTO(uid_set) expunged = {}, present = {};
     bool all = v->ops->expunged(v, box->id, since, &expunged) == ERR_STALE; /* forgotten: all that are not here */
     imap_set_intersect(of, all ? of : &expunged, &box->earlier);
     uid_set_subtract(&box->earlier, &box->uids);
@@ -90,14 +88,12 @@ static void gone_collect(struct imap *im, struct backend_view *v, uint64_t since
         v->ops->uids(v, box->id, &present);
         uid_set_subtract(&box->earlier, &present);
     }
-    uid_set_close(&expunged);
-    uid_set_close(&present);
 }
 
 void imap_vanished_find(struct imap *im, const struct imap_set *of, uint64_t since)
 {
     struct mailbox_info info;
-    struct uid_set numbers = {0}, ever = {0}, uids = {0};
+    AUTO(uid_set) numbers = {}, ever = {}, uids = {};
     struct backend_view *v = imap_view(im);
     if (!of->saved && v->ops->mailbox_get(v, im->box->id, &info) == 0 && info.uidnext > 1) {
         uid_set_add(&ever, 1, info.uidnext - 1);
@@ -106,9 +102,6 @@ void imap_vanished_find(struct imap *im, const struct imap_set *of, uint64_t sin
         gone_collect(im, v, since, &uids);
     }
     v->ops->close(v);
-    uid_set_close(&numbers);
-    uid_set_close(&ever);
-    uid_set_close(&uids);
 }
 
 void imap_resync_begin(struct imap *im, struct backend_view *v, const struct mailbox_info *info,

@@ -212,7 +212,7 @@ static bool sift(struct sort *s)
 static void order_plan(struct sort *s)
 {
     struct backend_view *v = s->gather.view;
-    struct uid_set there = {0}, members = {0};
+    AUTO(uid_set) there = {}, members = {};
     if (s->known.members.n > 0) {
         v->ops->uids(v, s->gather.mailbox, &there);
         imap_set_intersect(&s->known.members, &there, &members);
@@ -224,8 +224,6 @@ static void order_plan(struct sort *s)
     }
     order_init(&s->order, &members, (size_t)uid_set_count(&members) * sizeof(uint32_t));
     s->low = s->high = s->rest = s->end = s->n;
-    uid_set_close(&there);
-    uid_set_close(&members);
 }
 
 static bool merge(struct sort *s)

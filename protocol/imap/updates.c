@@ -111,7 +111,7 @@ static void added_find(struct imap_box *box, struct backend_view *v)
 
 static void gone_find(struct imap_box *box, struct backend_view *v)
 {
-    struct uid_set expunged = {0}, now = {0}, gone = {0};
+    AUTO(uid_set) expunged = {}, now = {}, gone = {};
     if (v->ops->expunged(v, box->id, box->members, &expunged) == ERR_STALE) {
         v->ops->uids(v, box->id, &now);
         uid_set_close(&expunged);
@@ -120,9 +120,6 @@ static void gone_find(struct imap_box *box, struct backend_view *v)
     }
     imap_set_intersect(&box->uids, &expunged, &gone);
     uid_set_add_many(&box->gone, gone.ranges, gone.n);
-    uid_set_close(&expunged);
-    uid_set_close(&now);
-    uid_set_close(&gone);
 }
 
 /* ---- telling ---- */

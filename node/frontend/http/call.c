@@ -1,6 +1,7 @@
 /* The handler's side of a request (call.h). On the handler's thread, except where internal.h says otherwise. */
 #include "node/frontend/http/internal.h"
 
+#include "base/auto.h"
 #include "base/crash.h"
 
 #include <stdarg.h>
@@ -269,11 +270,9 @@ bool http_call_stream_write(struct http_call *call, struct slice data)
 
 bool http_call_stream_event(struct http_call *call, const char *event, struct slice data)
 {
-    struct buf text = {0};
+    AUTO_SECRET text = {};
     http_event_format(&text, event, data);
-    bool is_sent = http_call_stream_write(call, buf_slice(&text));
-    buf_wipe(&text);
-    return is_sent;
+    return http_call_stream_write(call, buf_slice(&text));
 }
 
 void http_call_stream_wait(struct http_call *call, http_step *then)

@@ -83,7 +83,7 @@ static bool email_has(const struct store_email *e, struct slice keyword)
 /* One Email with the keyword decides "some", and one without it decides "all". */
 bool keyword_test_holds(struct jmap_call *c, struct keyword_test *t, const struct store_email *e)
 {
-    struct arena all = {0}, one = {0};
+    AUTO_ARENA all = {}, one = {};
     struct email_entry *entries;
     struct store_email other;
     bool decisive = t->scope == KEYWORD_OF_SOME, result = email_has(e, t->keyword);
@@ -101,8 +101,6 @@ bool keyword_test_holds(struct jmap_call *c, struct keyword_test *t, const struc
     }
     if (n > 1 && jmap_reserve(c, NUMBER_MAP_KEY_BYTES))
         number_map_add(&t->threads, e->thread, result);
-    arena_close(&all);
-    arena_close(&one);
     return result;
 }
 

@@ -91,7 +91,7 @@ static size_t entries_narrow(struct jmap_call *c, struct email_entry *entries, s
 {
     const json_t *only = jmap_arg(c, "inMailbox"), *others = jmap_arg(c, "inMailboxOtherThan");
     size_t newest = (size_t)jmap_arg_int(c, "sample", (int64_t)n), first = n;
-    struct number_map mailboxes = {0}, kinds = {0};
+    AUTO(number_map) mailboxes = {}, kinds = {};
     AUTO_ARENA a = {};
     struct store_email e;
     if (!only && !others && n <= newest)
@@ -103,8 +103,6 @@ static size_t entries_narrow(struct jmap_call *c, struct email_entry *entries, s
         if (store_email_get(jmap_view(c), &a, jmap_account(c), entries[i].handle, &e) == 0 &&
             has_copy(&e, &mailboxes, only != NULL) && (kinds_add(&kinds, &e) || n - i <= newest))
             entries[--first] = entries[i];
-    number_map_close(&mailboxes);
-    number_map_close(&kinds);
     return first;
 }
 

@@ -55,7 +55,7 @@ static struct calendar_zone *floating_zone_open(struct arena *a, struct slice te
 
 void calendar_job_run(struct slice job, struct buf *result)
 {
-    struct arena job_arena = {0}, item_arena = {0};
+    AUTO_ARENA job_arena = {}, item_arena = {};
     struct reader in = {.in = job};
     int64_t budget = SERIES_STEPS;
     struct calendar_request request = calendar_request_read(&in, &job_arena);
@@ -67,8 +67,6 @@ void calendar_job_run(struct slice job, struct buf *result)
         item_run(&request, &s, read_bytes(&in, SIZE_MAX), result);
         arena_reset(&item_arena);
     } while (in.in.n > 0 && buf_len(result) < TURN_BYTES && clock_steady_ms() < end_ms);
-    arena_close(&item_arena);
-    arena_close(&job_arena);
 }
 
 _Noreturn void calendar_child_main(void)

@@ -87,7 +87,7 @@ static void guest_add(struct scheduler *s, const struct store_account *a, struct
 void record_write(struct scheduler *s, const struct record *r, const struct itip_meeting *m, uint64_t sequence,
                   const struct roster *roster)
 {
-    struct number_map seen = {0};
+    AUTO(number_map) seen = {};
     struct store_account a;
     AUTO_BUF value = {};
     buf_put_u8(&value, VERSION);
@@ -107,5 +107,4 @@ void record_write(struct scheduler *s, const struct record *r, const struct itip
         put->if_version = r->item.version;
         s->bytes += buf_len(&value);
     }
-    number_map_close(&seen);
 }

@@ -355,16 +355,15 @@ struct alert_outbox *alerts_outbox(struct alerts *a)
 
 static json_t *incident_row(const struct alerts *a, const json_t *incident)
 {
-    json_t *n = alert_notification(incident, json_get_int(incident, "rev"), "", ""), *unsent = json_array();
+    json_auto_t *n = alert_notification(incident, json_get_int(incident, "rev"), "", "");
+    json_t *unsent = json_array();
     for (unsigned i = 0; i < a->outbox.channels.n; i++)
         if (alert_incident_owed(a->ledger, incident, a->outbox.channels.list[i].id))
             json_array_append_new(unsent, alert_line(a->outbox.channels.list[i].name));
-    json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:I, s:O?, s:o}", "id", json_get_text(n, "id"), "state",
-                            json_get_text(n, "status"), "severity", json_get_text(n, "severity"), "title",
-                            json_get_text(n, "title"), "since_ms", json_get_int(incident, "since_ms"), "ended_ms",
-                            json_object_get(incident, "ended_ms"), "unsent", unsent);
-    json_decref(n);
-    return row;
+    return json_pack("{s:s, s:s, s:s, s:s, s:I, s:O?, s:o}", "id", json_get_text(n, "id"), "state",
+                     json_get_text(n, "status"), "severity", json_get_text(n, "severity"), "title",
+                     json_get_text(n, "title"), "since_ms", json_get_int(incident, "since_ms"), "ended_ms",
+                     json_object_get(incident, "ended_ms"), "unsent", unsent);
 }
 
 /* NULL if the problem is part of an alert, or only a notice until it is due. */

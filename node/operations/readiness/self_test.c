@@ -1,5 +1,6 @@
 #include "node/operations/readiness/self_test.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/clock.h"
 #include "base/json.h"
@@ -140,7 +141,7 @@ static bool step_applies(const struct dialog *d)
 
 static void command_send(struct dialog *d)
 {
-    struct buf out = {0}, plain = {0};
+    AUTO_SECRET out = {}, plain = {};
     uint64_t unique;
     buf_append_str(&out, d->step->command);
     if (d->step->kind == LOGIN || d->step->kind == POP3_LOGIN) {
@@ -152,8 +153,6 @@ static void command_send(struct dialog *d)
     }
     buf_append_str(&out, "\r\n");
     stream_write(d->stream, buf_slice(&out));
-    buf_wipe(&plain);
-    buf_wipe(&out);
 }
 
 static void step_begin(struct dialog *d)

@@ -173,7 +173,7 @@ static void source_compare(struct import_map *map, uint64_t source, const struct
 
 void import_sources_compare(struct import_map *map)
 {
-    struct number_map listed = {0}, compared = {0};
+    AUTO(number_map) listed = {}, compared = {};
     if (map->is_compared)
         return;
     map->is_compared = true;
@@ -186,6 +186,4 @@ void import_sources_compare(struct import_map *map)
     for (struct map_part *part = map->parts; part; part = part->next)
         if (part->source & MAP_SOURCE_REAL && part->source != map->source && number_map_add(&compared, part->source, 0))
             source_compare(map, part->source, &listed);
-    number_map_close(&listed);
-    number_map_close(&compared);
 }

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/json_string.h"
 #include "base/mem.h"
 #include "base/split.h"
 #include "node/core/cluster/sealed.h"
@@ -25,10 +26,8 @@ json_t *migration_secret_seal(struct replication *r, const char *secret)
     struct buf plain = {0}, sealed = {0};
     buf_printf(&plain, "=%s\n", secret);
     secret_seal(r, MIGRATION_JOB, buf_slice(&plain), &sealed);
-    json_t *text = json_stringn((const char *)buf_slice(&sealed).p, buf_len(&sealed));
     buf_wipe(&plain);
-    buf_close(&sealed);
-    return text;
+    return json_of_buf(&sealed);
 }
 
 /* ---- starting ---- */

@@ -224,7 +224,7 @@ int keep_account(struct keep *k, const struct acme_key *key, struct err_detail *
 int keep_eab(struct keep *k, struct certificates_eab *eab_r, struct buf *mac_key)
 {
     static const char setting[] = "certificates.eab";
-    struct buf text = {0}, opened = {0};
+    AUTO_SECRET text = {}, opened = {};
     int r = setting_copy(k, setting, &text) ? 0 : ERR_NOTFOUND;
     if (r == 0)
         r = secret_open_words(k->services->replication, setting, "password=", buf_slice(&text), &opened);
@@ -233,8 +233,6 @@ int keep_eab(struct keep *k, struct certificates_eab *eab_r, struct buf *mac_key
     if (r == 0)
         r = certificates_eab_key(eab_r->password, mac_key);
     eab_r->password = (struct slice){0};
-    buf_wipe(&text);
-    buf_wipe(&opened);
     return r;
 }
 
