@@ -438,13 +438,12 @@ int archive_script_write(struct archive *a, const char *name, struct slice text,
 
 int archive_file_write(struct archive *a, const char *path, struct slice text)
 {
-    char *directory = mem_strndup(slice_make(path, strcspn(path, "/")));
+    AUTO_FREE char *directory = mem_strndup(slice_make(path, strcspn(path, "/")));
     int rc = path_claim(a, directory, basename(path));
     if (rc == 0)
         rc = archive_checkpoint(a, false);
     if (rc == 0)
         rc = own_file_write(a, directory, basename(path), text);
-    mem_free(directory);
     return rc;
 }
 

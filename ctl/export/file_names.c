@@ -1,5 +1,6 @@
 #include "ctl/export/file_names.h"
 
+#include "base/auto.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/split.h"
@@ -12,10 +13,8 @@ enum { COMPONENT_MAX = 200 };
 
 static bool is_reserved(struct slice level)
 {
-    char *name = mem_strndup(level);
-    bool is = name_is_metadata(name) || slice_ieq(level, SLICE_LITERAL("maildir"));
-    mem_free(name);
-    return is;
+    AUTO_FREE char *name = mem_strndup(level);
+    return name_is_metadata(name) || slice_ieq(level, SLICE_LITERAL("maildir"));
 }
 
 static void mailbox_encode(struct slice name, struct buf *out)

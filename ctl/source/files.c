@@ -169,12 +169,11 @@ int file_open(int dir, const char *path)
     const char *slash = strrchr(path, '/');
     if (!slash)
         return regular_open(dir, path);
-    char *above = mem_strndup(slice_make(path, (size_t)(slash - path)));
+    AUTO_FREE char *above = mem_strndup(slice_make(path, (size_t)(slash - path)));
     int parent = folder_open(dir, above);
     int fd = parent < 0 ? open_error(errno) : regular_open(parent, slash + 1);
     if (parent >= 0)
         close(parent);
-    mem_free(above);
     return fd;
 }
 

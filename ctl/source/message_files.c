@@ -193,7 +193,7 @@ static int by_time(const void *a, const void *b)
 /* Files are often named after their subjects, and clients expect UIDs in order of arrival. */
 void message_files_select(struct tree *t, const struct folder *f)
 {
-    struct dated *all = mem_alloc((f->file_n + 1) * sizeof *all);
+    AUTO_FREE struct dated *all = mem_alloc((f->file_n + 1) * sizeof *all);
     size_t n = 0;
     for (size_t i = 0; i < f->file_n; i++)
         if (add(t, f->files[i], MESSAGE_SAVED, &all[n].time_ms)) {
@@ -203,7 +203,6 @@ void message_files_select(struct tree *t, const struct folder *f)
     qsort(all, n, sizeof *all, by_time);
     for (size_t i = 0; i < n; i++)
         t->s.message[i] = all[i].message;
-    mem_free(all);
 }
 
 int message_files_read(struct tree *t, const struct source_message *m, source_each *each, void *arg)

@@ -1,5 +1,7 @@
 #include "protocol/imap/set.h"
 
+#include "base/auto.h"
+
 #include <stdlib.h>
 
 void imap_cursor_init(struct imap_cursor *c, const struct uid_set *map, const struct uid_set *want)
@@ -73,7 +75,7 @@ static int span_cmp(const void *a, const void *b)
 /* Sorted first, as adding to the middle of a set moves all behind it. */
 void imap_set_gather(const struct imap_set *set, uint32_t top, struct uid_set *out)
 {
-    struct imap_span *spans = mem_alloc(set->n * sizeof *spans);
+    AUTO_FREE struct imap_span *spans = mem_alloc(set->n * sizeof *spans);
     for (size_t i = 0; i < set->n; i++) {
         uint32_t first = set->spans[i].first ? set->spans[i].first : top;
         uint32_t last = set->spans[i].last ? set->spans[i].last : top;
@@ -83,7 +85,6 @@ void imap_set_gather(const struct imap_set *set, uint32_t top, struct uid_set *o
     for (size_t i = 0; i < set->n; i++)
         if (spans[i].last > 0) /* "*" of an empty mailbox */
             uid_set_add(out, spans[i].first > 0 ? spans[i].first : 1, spans[i].last);
-    mem_free(spans);
 }
 
 /* The UIDs that have these sequence numbers, in one walk over both. */
@@ -120,12 +121,11 @@ bool imap_set_resolve(const struct imap_set *set, bool uid, const struct uid_set
         imap_set_intersect(map, saved, out);
         return true;
     }
-    struct uid_set want = {0};
+    AUTO(uid_set) want = {};
     bool ok = imap_set_numbers(set, uid, map, &want);
     if (uid)
         imap_set_intersect(map, &want, out);
     else
         numbers_resolve(&want, map, out);
-    uid_set_close(&want);
     return ok;
 }

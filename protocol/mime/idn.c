@@ -1,5 +1,6 @@
 #include "protocol/mime/idn.h"
 
+#include "base/auto.h"
 #include "base/mem.h"
 #include "base/split.h"
 #include "base/text.h"
@@ -64,14 +65,13 @@ static bool encodes_to(const char *unicode, int flags, struct slice label)
 
 static bool is_a_label(struct slice label)
 {
-    char *lower = mem_strndup(label);
+    AUTO_FREE char *lower = mem_strndup(label);
     char *unicode = NULL;
 
     slice_lower(lower, slice_str(lower));
     bool valid = idn2_to_unicode_8z8z(lower, &unicode, 0) == IDN2_OK && !idn_is_ascii(slice_str(unicode)) &&
                  (encodes_to(unicode, IDN2_NONTRANSITIONAL, label) || encodes_to(unicode, IDN2_TRANSITIONAL, label));
     idn2_free(unicode);
-    mem_free(lower);
     return valid;
 }
 
@@ -130,14 +130,13 @@ static size_t domain_length(struct slice text)
 
 static void u_labels_write(struct slice domain, struct buf *out)
 {
-    char *given = mem_strndup(domain);
+    AUTO_FREE char *given = mem_strndup(domain);
     char *unicode = NULL;
     bool converted = strcasestr(given, "xn--") && idn2_to_unicode_8z8z(given, &unicode, 0) == IDN2_OK &&
                      !idn_is_ascii(slice_str(unicode)) && idn_labels_valid(domain);
 
     buf_append_slice(out, converted ? slice_str(unicode) : domain);
     idn2_free(unicode);
-    mem_free(given);
 }
 
 bool idn_respell(struct slice text, struct buf *out)

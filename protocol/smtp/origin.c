@@ -1,5 +1,6 @@
 #include "protocol/smtp/origin.h"
 
+#include "base/auto.h"
 #include "base/hash.h"
 #include "base/mem.h"
 
@@ -14,15 +15,14 @@ void smtp_origin_write(const struct smtp_origin *o, struct buf *out)
     buf_put_bytes(&plain, slice_str(o->verdict.signers));
     buf_put_u8(&plain, o->is_forward);
     buf_put_u64(&plain, (uint64_t)o->age_ms);
-    char *text = mem_alloc(2 * buf_len(&plain) + 1);
+    AUTO_FREE char *text = mem_alloc(2 * buf_len(&plain) + 1);
     hex_encode(buf_slice(&plain), text);
     buf_printf(out, " " SMTP_ORIGIN "=%s", text);
-    mem_free(text);
 }
 
 bool smtp_origin_parse(struct slice value, struct smtp_origin *o_r)
 {
-    uint8_t *plain = mem_alloc(value.n / 2 + 1);
+    AUTO_FREE uint8_t *plain = mem_alloc(value.n / 2 + 1);
     struct reader in = {.in = slice_make(plain, hex_decode(value, plain, value.n / 2) == 0 ? value.n / 2 : 0)};
     const uint8_t kind = read_u8(&in), result = read_u8(&in);
     const struct slice submitter = read_bytes(&in, SMTP_ADDRESS_MAX);
@@ -38,6 +38,5 @@ bool smtp_origin_parse(struct slice value, struct smtp_origin *o_r)
         o_r->is_forward = read_u8(&in) == 1;
         o_r->age_ms = (int64_t)(read_u64(&in) & INT64_MAX);
     }
-    mem_free(plain);
     return is_valid;
 }

@@ -156,9 +156,8 @@ bool http_call_admit(struct http_call *call, uint64_t account)
         return true;
     if (!conn_counts_add(x->server->calls_by_account, account, HTTP_CALLS_PER_ACCOUNT_MAX))
         return false;
-    pthread_mutex_lock(&x->lock);
+    AUTO_LOCK(&x->lock);
     x->account = account;
-    pthread_mutex_unlock(&x->lock);
     return true;
 }
 
@@ -179,11 +178,10 @@ static void step_await(struct exchange *x, size_t read_bytes, http_step *then)
         return;
     }
     x->step = then;
-    pthread_mutex_lock(&x->lock);
+    AUTO_LOCK(&x->lock);
     x->output.read_bytes = read_bytes;
     x->output.wants_room = read_bytes == 0;
     exchange_notify(x);
-    pthread_mutex_unlock(&x->lock);
 }
 
 void http_call_read(struct http_call *call, size_t bytes, http_step *then)
@@ -216,7 +214,7 @@ void http_call_add_header(struct http_call *call, const char *name, const char *
 static bool output_add(struct exchange *x, struct exchange_output part, const char *content_type, struct slice data)
 {
     struct exchange_output *o = &x->output;
-    pthread_mutex_lock(&x->lock);
+    AUTO_LOCK(&x->lock);
     bool is_wanted = exchange_notify(x); /* the session needs the lock to look */
     if (is_wanted && part.status) {
         o->status = part.status;
@@ -230,7 +228,6 @@ static bool output_add(struct exchange *x, struct exchange_output part, const ch
         buf_append_slice(&o->data, data);
     o->is_complete = part.is_complete;
     o->is_aborted = part.is_aborted;
-    pthread_mutex_unlock(&x->lock);
     return is_wanted;
 }
 

@@ -418,21 +418,19 @@ void push_sender_changed(struct push_sender *s, uint64_t account)
 {
     if (!atomic_load(&s->is_pushing))
         return;
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     struct slice all = buf_slice(&s->changed);
     if (all.n >= CHANGED_MAX)
         s->has_overflowed = true;
     else if (all.n == 0 || get_le64(all.p + all.n - sizeof account) != account)
         buf_put_u64(&s->changed, account);
-    pthread_mutex_unlock(&s->lock);
 }
 
 void push_sender_verify(struct push_sender *s, uint64_t account, uint64_t id)
 {
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     buf_put_u64(&s->verifying, account);
     buf_put_u64(&s->verifying, id);
-    pthread_mutex_unlock(&s->lock);
 }
 
 /* ---- life ---- */

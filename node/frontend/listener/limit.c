@@ -1,5 +1,6 @@
 #include "node/frontend/listener/limit.h"
 
+#include "base/auto.h"
 #include "base/hash_table.h"
 #include "base/mem.h"
 
@@ -29,7 +30,7 @@ void conn_counts_free(struct conn_counts **a)
 bool conn_counts_add(struct conn_counts *a, uint64_t client, unsigned max)
 {
     const struct slice key = slice_make(&client, sizeof client);
-    pthread_mutex_lock(&a->lock);
+    AUTO_LOCK(&a->lock);
     unsigned *count = hash_table_get(&a->by_client, key);
     if (!count) {
         count = mem_zalloc(sizeof *count);
@@ -37,18 +38,16 @@ bool conn_counts_add(struct conn_counts *a, uint64_t client, unsigned max)
     }
     bool ok = max == 0 || *count < max;
     *count += ok;
-    pthread_mutex_unlock(&a->lock);
     return ok;
 }
 
 void conn_counts_remove(struct conn_counts *a, uint64_t client)
 {
     const struct slice key = slice_make(&client, sizeof client);
-    pthread_mutex_lock(&a->lock);
+    AUTO_LOCK(&a->lock);
     unsigned *count = hash_table_get(&a->by_client, key);
     if (count && --*count == 0) {
         hash_table_remove(&a->by_client, key);
         mem_free(count);
     }
-    pthread_mutex_unlock(&a->lock);
 }

@@ -1,5 +1,6 @@
 #include "node/frontend/listener/probe_sockets.h"
 
+#include "base/auto.h"
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/task.h"
@@ -24,9 +25,8 @@ int probe_socket_open(const void *owner, int family)
         return -1;
     struct probe_socket *s = mem_alloc(sizeof *s);
     *s = (struct probe_socket){.owner = owner, .fd = fd};
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     list_append(&sockets, &s->link);
-    pthread_mutex_unlock(&lock);
     return fd;
 }
 
@@ -46,11 +46,10 @@ void probe_socket_close(int fd)
 
 void probe_sockets_shutdown(const void *owner)
 {
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     LIST_EACH_OF(const struct probe_socket, s, &sockets, link)
         if (s->owner == owner)
             shutdown(s->fd, SHUT_RDWR);
-    pthread_mutex_unlock(&lock);
 }
 
 /* An IPv4 address has the same bytes whether or not it is mapped to IPv6. */
@@ -73,11 +72,10 @@ static bool is_connected_to(int from, int to)
 bool probe_socket_is_peer(int accepted)
 {
     bool found = false;
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     LIST_EACH(it, next, &sockets) {
         int fd = container_of(it, struct probe_socket, link)->fd;
         found = found || (is_connected_to(accepted, fd) && is_connected_to(fd, accepted));
     }
-    pthread_mutex_unlock(&lock);
     return found;
 }

@@ -1,5 +1,6 @@
 #include "node/frontend/listener/proxy_watch.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/mem.h"
 
@@ -67,7 +68,7 @@ static struct port *port_get(struct proxy_watch *w, const char *address, uint16_
 void proxy_watch_health_check(struct proxy_watch *w, const char *address)
 {
     int64_t now = clock_steady_ms();
-    pthread_mutex_lock(&w->lock);
+    AUTO_LOCK(&w->lock);
     struct balancer *b = balancer_find(w, address);
     for (unsigned i = 0; !b && i < PROXY_WATCH_BALANCERS_MAX; i++)
         if (w->balancers[i].until_ms <= now) {
@@ -82,38 +83,33 @@ void proxy_watch_health_check(struct proxy_watch *w, const char *address)
         b->checks.count++;
         b->until_ms = now + CHECKED_MS;
     }
-    pthread_mutex_unlock(&w->lock);
 }
 
 void proxy_watch_connection(struct proxy_watch *w, const char *address, const struct listener_config *l, bool is_usable)
 {
-    pthread_mutex_lock(&w->lock);
+    AUTO_LOCK(&w->lock);
     struct port *p = port_get(w, address, l->port);
     if (p && is_usable)
         *p = (struct port){.number = p->number, .usable_until_ms = clock_steady_ms() + USABLE_MS};
     else if (p && p->failures < FAILURES_MIN)
         p->failures++;
-    pthread_mutex_unlock(&w->lock);
 }
 
 void proxy_watch_balancers(struct proxy_watch *w, struct balancer_list *list_r)
 {
     int64_t now = clock_steady_ms();
     list_r->n = 0;
-    pthread_mutex_lock(&w->lock);
+    AUTO_LOCK(&w->lock);
     for (unsigned i = 0; i < PROXY_WATCH_BALANCERS_MAX; i++)
         if (w->balancers[i].until_ms > now) {
             list_r->checks[list_r->n] = w->balancers[i].checks;
             memcpy(list_r->addresses[list_r->n++], w->balancers[i].address, sizeof list_r->addresses[0]);
         }
-    pthread_mutex_unlock(&w->lock);
 }
 
 bool proxy_watch_fails(struct proxy_watch *w, const char *address, const struct listener_config *l)
 {
-    pthread_mutex_lock(&w->lock);
+    AUTO_LOCK(&w->lock);
     const struct port *p = port_get(w, address, l->port);
-    bool fails = p && p->failures == FAILURES_MIN && clock_steady_ms() >= p->usable_until_ms;
-    pthread_mutex_unlock(&w->lock);
-    return fails;
+    return p && p->failures == FAILURES_MIN && clock_steady_ms() >= p->usable_until_ms;
 }

@@ -1,5 +1,6 @@
 #include "node/frontend/tls/tls.h"
 
+#include "base/auto.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/pem.h"
@@ -337,10 +338,9 @@ void tls_free(struct tls **t)
 
 static SSL_CTX *context_get(struct tls *t, bool legacy)
 {
-    pthread_mutex_lock(&t->lock);
+    AUTO_LOCK(&t->lock);
     SSL_CTX *ctx = legacy ? t->legacy : t->ctx;
     SSL_CTX_up_ref(ctx);
-    pthread_mutex_unlock(&t->lock);
     return ctx;
 }
 
@@ -356,10 +356,8 @@ SSL_CTX *tls_context_legacy(struct tls *t)
 
 int64_t tls_not_after(struct tls *t)
 {
-    pthread_mutex_lock(&t->lock);
-    int64_t at = t->ends_s;
-    pthread_mutex_unlock(&t->lock);
-    return at;
+    AUTO_LOCK(&t->lock);
+    return t->ends_s;
 }
 
 bool tls_ends_soon(struct tls *t, int64_t now_s)

@@ -2,6 +2,7 @@
  * never delay a read. Each pool starts with its first job. */
 #include "node/mailbox/objectstore/cold_reads.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/mailbox/objectstore/read_ahead.h"
@@ -76,14 +77,13 @@ static void source_get(struct cold_source *source, struct body_get *g, uint64_t 
                            .get = g,
                            .count = count};
     g->status = ERR_CANCELED;
-    pthread_mutex_lock(&c->lock);
+    AUTO_LOCK(&c->lock);
     if (!c->stopped && !c->pool)
         c->pool = compute_new(THREADS);
     if (c->stopped)
         task_post(g->home, &j->job.task);
     else
         compute_submit(c->pool, &j->job);
-    pthread_mutex_unlock(&c->lock);
 }
 
 /* ---- prefetching ---- */
@@ -106,9 +106,8 @@ static void prefetch_done(struct task *t)
 static void prefetched_run(void *arg)
 {
     struct cold_reads *c = arg;
-    pthread_mutex_lock(&c->lock);
+    AUTO_LOCK(&c->lock);
     task_queue_run(&c->prefetched);
-    pthread_mutex_unlock(&c->lock);
 }
 
 /* The pool gives each of its accounts one thread, so a lane counts as an account there. */
@@ -157,11 +156,10 @@ static void source_prefetch(struct cold_source *source, const struct body_get *g
     if (n == 0)
         return;
     const bool whole = is_download(c, g, count);
-    pthread_mutex_lock(&c->lock);
+    AUTO_LOCK(&c->lock);
     n = c->stopped ? 0 : cold_prefetch_plan(c->reader, account, hashes, 1 + n, whole, plan);
     for (size_t i = 0; i < n; i++)
         prefetch_submit(c, plan[i], 1 + account * LANES + c->turn++ % LANES);
-    pthread_mutex_unlock(&c->lock);
 }
 
 /* ---- the service ---- */

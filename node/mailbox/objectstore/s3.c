@@ -48,9 +48,8 @@ static bool is_canceled(const struct s3 *s)
 
 static struct s3_connection *idle_take(struct s3 *s)
 {
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     struct s3_connection *c = s->idle_n ? s->idle[--s->idle_n] : NULL;
-    pthread_mutex_unlock(&s->lock);
     return c;
 }
 
@@ -120,18 +119,17 @@ static int admit(struct s3 *s, struct direction *d, uint64_t *ticket_r, struct e
     int rc = 0;
     if (is_canceled(s))
         return err_set(e, ERR_CANCELED, "the request was canceled");
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     if (!s->options.patience_ms && !bucket_breaker_admit(&d->breaker, clock_steady_ms(), ticket_r)) {
         rc = err_set(e, ERR_UNAVAILABLE, "%s", d->health.error);
         s->options.counters->rejected++;
     }
-    pthread_mutex_unlock(&s->lock);
     return rc;
 }
 
 static void outcome_note(struct s3 *s, struct direction *d, uint64_t ticket, int rc, const struct err_detail *why)
 {
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     bucket_breaker_report(&d->breaker, ticket, rc == ERR_UNAVAILABLE, clock_steady_ms());
     if (rc == 0 || rc == ERR_NOTFOUND) {
         d->health = (struct s3_health){0};
@@ -141,7 +139,6 @@ static void outcome_note(struct s3 *s, struct direction *d, uint64_t ticket, int
             d->health.failing_since_ms = d->health.failed_ms;
         snprintf(d->health.error, sizeof d->health.error, "%.*s", (int)sizeof d->health.error - 1, why->text);
     }
-    pthread_mutex_unlock(&s->lock);
 }
 
 /* Object Lock requires Content-MD5. An OpenSSL in FIPS mode has no MD5; the signed SHA-256 still protects the upload. */
@@ -328,7 +325,6 @@ struct s3_caller *s3_caller(struct s3 *s)
 
 void s3_health(struct s3 *s, struct s3_health *h_r)
 {
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     *h_r = s->reads.health.failed_ms > s->writes.health.failed_ms ? s->reads.health : s->writes.health;
-    pthread_mutex_unlock(&s->lock);
 }

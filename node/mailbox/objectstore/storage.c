@@ -80,14 +80,13 @@ static struct client *client_get(struct bucket *b, struct err_detail *e)
     struct client *c = NULL;
     struct store_view *v;
     struct store_tiering t;
-    pthread_mutex_lock(&st->lock);
+    AUTO_LOCK(&st->lock);
     if (view_open(st, &v, &t, e) == 0) {
         c = client_load(st, t.bucket, e) ? NULL : st->client;
         store_view_close(&v);
     }
     if (c)
         c->refs++;
-    pthread_mutex_unlock(&st->lock);
     return c;
 }
 
@@ -159,11 +158,10 @@ static int keys_load(struct storage *st, struct err_detail *e)
 static int key_get(void *arg, uint32_t *id, uint8_t key_r[COLD_KEY_SIZE], struct err_detail *e)
 {
     struct storage *st = arg;
-    pthread_mutex_lock(&st->lock);
+    AUTO_LOCK(&st->lock);
     int rc = keys_load(st, e);
     *id = *id ? *id : st->saved;
     rc = rc ? ERR_UNAVAILABLE : storage_keys_find(&st->keys, id, key_r, e);
-    pthread_mutex_unlock(&st->lock);
     return rc;
 }
 
@@ -172,21 +170,19 @@ struct storage_key_ids storage_key_ids(struct storage *st)
     struct storage_key_ids ids = {};
     if (!st)
         return ids;
-    pthread_mutex_lock(&st->lock);
+    AUTO_LOCK(&st->lock);
     if (keys_load(st, NULL) == 0 && st->keys.n)
         ids = (struct storage_key_ids){st->keys.keys[st->keys.n - 1].id, st->saved};
-    pthread_mutex_unlock(&st->lock);
     return ids;
 }
 
 int storage_keys_get(struct storage *st, struct storage_keys *k_r, struct err_detail *e)
 {
     k_r->n = 0;
-    pthread_mutex_lock(&st->lock);
+    AUTO_LOCK(&st->lock);
     const int rc = keys_load(st, e);
     if (rc == 0)
         *k_r = st->keys;
-    pthread_mutex_unlock(&st->lock);
     return rc;
 }
 

@@ -3,6 +3,7 @@
  * them has "key-count=N". It is not at the end, so that a file that was cut differs from one of an earlier release. */
 #include "node/mailbox/objectstore/storage_keys.h"
 
+#include "base/auto.h"
 #include "base/file.h"
 #include "base/hash.h"
 #include "replication/keys.h"
@@ -92,7 +93,7 @@ static struct slice without_version(struct slice stored)
 
 void storage_keys_seal(const struct storage_keys *k, struct slice previous, struct replication *r, struct buf *out)
 {
-    struct buf plain = {0};
+    AUTO_SECRET plain = {};
     buf_reserve(&plain, sizeof *k); /* growing would leave copies behind */
     for (unsigned i = 0; i < k->n; i++) {
         buf_put_u32(&plain, k->keys[i].id);
@@ -100,7 +101,6 @@ void storage_keys_seal(const struct storage_keys *k, struct slice previous, stru
     }
     buf_put_u8(out, VERSION);
     replication_seal_recoverable(r, without_version(previous), SEAL_NAME, buf_slice(&plain), out);
-    buf_wipe(&plain);
 }
 
 bool storage_keys_have_old_seal(struct slice stored, struct replication *r)
@@ -112,7 +112,7 @@ bool storage_keys_have_old_seal(struct slice stored, struct replication *r)
 static int keys_open(struct slice sealed, struct replication *r, struct slice keys, struct storage_keys *k_r,
                      struct err_detail *e)
 {
-    struct buf plain = {0};
+    AUTO_SECRET plain = {};
     k_r->n = 0;
     if (sealed.n == 0)
         return 0;
@@ -125,7 +125,6 @@ static int keys_open(struct slice sealed, struct replication *r, struct slice ke
         k_r->keys[k_r->n].id = get_le32(rest.p);
         memcpy(k_r->keys[k_r->n++].key, rest.p + ID_SIZE, COLD_KEY_SIZE);
     }
-    buf_wipe(&plain);
     return rc ? err_set(e, rc, "cannot decrypt the storage keys: %s",
                         rc == ERR_UNAVAILABLE ? "this node lacks the cluster's key (after a restore without keys, run "
                                                 "mailctl storage key import)"
@@ -244,7 +243,7 @@ int storage_keys_read_file(const char *path, struct storage_keys *k_r, struct er
 {
     struct err_detail why;
     k_r->n = 0;
-    uint8_t *text = mem_alloc(FILE_MAX);
+    AUTO_FREE uint8_t *text = mem_alloc(FILE_MAX);
     const ssize_t n = file_read_start(AT_FDCWD, path, text, FILE_MAX);
     int rc;
     if (n < 0)
@@ -254,6 +253,5 @@ int storage_keys_read_file(const char *path, struct storage_keys *k_r, struct er
     else
         rc = storage_keys_parse(slice_make(text, (size_t)n), k_r, &why);
     mem_wipe(text, FILE_MAX);
-    mem_free(text);
     return rc ? err_set(e, rc, "%s: %s", path, why.text) : 0;
 }

@@ -66,12 +66,10 @@ static int host_recall(void *arg, struct bytes *const *records, size_t n, int64_
                        struct err_detail *e)
 {
     const struct engine_host *h = arg;
-    struct write_body *bodies = mem_zalloc(n * sizeof *bodies);
+    AUTO_FREE struct write_body *bodies = mem_zalloc(n * sizeof *bodies);
     for (size_t i = 0; i < n; i++)
         bodies[i] = (struct write_body){.record = records[i], .put.until_ms = until_ms};
-    int rc = write_bodies_then_command(h->services, h->waiter, bodies, n, c, e);
-    mem_free(bodies);
-    return rc;
+    return write_bodies_then_command(h->services, h->waiter, bodies, n, c, e);
 }
 
 static int64_t host_time(void *arg)

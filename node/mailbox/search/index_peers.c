@@ -5,6 +5,7 @@
  * An empty answer means no. */
 #include "node/mailbox/search/index_peers.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "node/mailbox/search/documents.h"
 #include "node/mailbox/search/texts/message_map.h"
@@ -189,10 +190,9 @@ static void answer_begin(void *arg, struct asked *asked)
 
 static void flag_set(struct index_peers *p, bool *flag, bool value)
 {
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     *flag = value;
     pthread_cond_signal(&p->wake);
-    pthread_mutex_unlock(&p->lock);
 }
 
 static void answered(struct task *t)
@@ -218,7 +218,7 @@ static void ask_now(struct task *t)
 static bool ask(struct index_peers *p, uint64_t account, uint64_t node, struct slice rest)
 {
     struct question *q = &p->question;
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     if (!p->is_stopped) {
         question_close(q);
         *q = (struct question){.task.run = answered,
@@ -237,9 +237,7 @@ static bool ask(struct index_peers *p, uint64_t account, uint64_t node, struct s
     }
     while (p->is_away && !p->is_stopped)
         pthread_cond_wait(&p->wake, &p->lock);
-    bool is_answered = !p->is_stopped;
-    pthread_mutex_unlock(&p->lock);
-    return is_answered;
+    return !p->is_stopped;
 }
 
 /* Valid until the next question. */

@@ -1,5 +1,6 @@
 #include "node/operations/drill/drill.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/writes.h"
@@ -102,7 +103,7 @@ static void leader_work(struct drill *d)
 static int balancer_work(struct background_job *job)
 {
     struct drill *d = job->state;
-    pthread_mutex_lock(&d->lock);
+    AUTO_LOCK(&d->lock);
     if (d->order) {
         d->has_obeyed = ways_obey(d->services->ways, d->order);
         json_decref(d->balancers);
@@ -110,7 +111,6 @@ static int balancer_work(struct background_job *job)
         d->is_self_signed = probe_is_self_signed(d->tls);
         d->order = NULL;
     }
-    pthread_mutex_unlock(&d->lock);
     return 0;
 }
 
@@ -120,10 +120,9 @@ bool drill_machine_ask(struct drill *d, struct ways_order order)
     d->order = &order;
     for (int64_t until_ms = clock_steady_ms() + TICK_WAIT_MS; d->order && clock_steady_ms() < until_ms;)
         usleep(POLL_US);
-    pthread_mutex_lock(&d->lock);
+    AUTO_LOCK(&d->lock);
     const bool is_done = !d->order && d->has_obeyed;
     d->order = NULL;
-    pthread_mutex_unlock(&d->lock);
     return is_done;
 }
 

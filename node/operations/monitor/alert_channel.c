@@ -1,5 +1,6 @@
 #include "node/operations/monitor/alert_channel.h"
 
+#include "base/auto.h"
 #include "base/json_string.h"
 #include "base/text.h"
 #include "base/utc.h"
@@ -45,7 +46,7 @@ static struct alert_channel *channel_add(struct alert_channels *all, enum alert_
 
 static void address_add(struct alert_channels *all, struct store_view *v, struct slice address, bool is_explicit)
 {
-    struct letter *l = mem_zalloc(sizeof *l);
+    AUTO_FREE struct letter *l = mem_zalloc(sizeof *l);
     bool found = letter_to(l, v, address);
     if (found ? l->account_n > 0 : is_explicit) {
         struct alert_channel *c = channel_add(all, ALERT_MAILBOX, address, address);
@@ -55,7 +56,6 @@ static void address_add(struct alert_channels *all, struct store_view *v, struct
     const char *remote = l->foreign.text;
     for (unsigned i = 0; found && i < l->foreign.count; i++, remote += strlen(remote) + 1)
         channel_add(all, ALERT_MAIL, slice_str(remote), slice_str(remote));
-    mem_free(l);
 }
 
 /* Without the setting, only the domain of the host name is known to be the operator's. Another may be a customer's. */
@@ -72,14 +72,13 @@ static void postmaster_add(struct alert_channels *all, struct store_view *v, con
 
 static bool accepts_mail(struct store_view *v, struct slice address)
 {
-    struct letter *l = mem_zalloc(sizeof *l);
+    AUTO_FREE struct letter *l = mem_zalloc(sizeof *l);
     struct smtp_path path;
     size_t used;
     buf_printf(&l->text, "<%.*s>", (int)address.n, (const char *)address.p);
     bool accepts = smtp_path_parse(buf_slice(&l->text), SMTP_PATH_RETURN, &path, &used) == SMTP_PATH_OK &&
                    used == buf_len(&l->text) && letter_to(l, v, address);
     letter_close(l);
-    mem_free(l);
     return accepts;
 }
 

@@ -1,5 +1,6 @@
 #include "node/operations/monitor/uptime.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/writes.h"
@@ -72,17 +73,15 @@ static void pending_add(struct uptime *u, struct buf *series)
 static void requests_add(struct uptime *u)
 {
     int64_t now_s = replication_clock_ms(u->services->replication) / 1000;
-    pthread_mutex_lock(&u->lock);
+    AUTO_LOCK(&u->lock);
     uptime_requests_record(&u->requests, now_s, u->is_probing ? &u->pending.series : NULL);
-    pthread_mutex_unlock(&u->lock);
 }
 
 static struct buf pending_copy(struct uptime *u)
 {
     struct buf series = {0};
-    pthread_mutex_lock(&u->lock);
+    AUTO_LOCK(&u->lock);
     buf_append_slice(&series, buf_slice(&u->pending.series));
-    pthread_mutex_unlock(&u->lock);
     return series;
 }
 
@@ -91,7 +90,7 @@ static void pending_remove(struct uptime *u, struct slice replicated)
 {
     struct slice record;
     uint32_t hour;
-    pthread_mutex_lock(&u->lock);
+    AUTO_LOCK(&u->lock);
     for (struct slice rest = replicated; uptime_series_next(&rest, &hour, &record); replicated = rest) {
         struct slice entry = slice_first(replicated, replicated.n - rest.n);
         if (!slice_eq(entry, slice_first(buf_slice(&u->pending.series), entry.n)))
@@ -99,7 +98,6 @@ static void pending_remove(struct uptime *u, struct slice replicated)
         buf_consume(&u->pending.series, entry.n);
         u->is_dirty = true;
     }
-    pthread_mutex_unlock(&u->lock);
 }
 
 /* Records why no sample followed the last one. If another node measured that second, the merge discards this. */

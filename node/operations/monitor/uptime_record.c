@@ -1,5 +1,6 @@
 #include "node/operations/monitor/uptime_record.h"
 
+#include "base/auto.h"
 #include "base/escape.h"
 #include "base/mem.h"
 #include "base/utf8.h"
@@ -133,12 +134,11 @@ void uptime_record_read(struct slice bytes, struct uptime_record *record_r)
 
 bool uptime_record_has_measurement(struct slice bytes)
 {
-    struct uptime_record *r = mem_alloc(sizeof *r);
+    AUTO_FREE struct uptime_record *r = mem_alloc(sizeof *r);
     bool found = false;
     uptime_record_read(bytes, r);
     for (unsigned i = 0; i < r->run_n; i++)
         found = found || (r->runs[i].states && r->runs[i].states != UPTIME_NOTHING_PASSED);
-    mem_free(r);
     return found;
 }
 
@@ -294,14 +294,13 @@ static void records_merge(const struct uptime_record *a, const struct uptime_rec
 
 void uptime_record_merge(struct slice a, struct slice b, struct buf *out)
 {
-    struct uptime_record *pair = mem_alloc(2 * sizeof *pair);
+    AUTO_FREE struct uptime_record *pair = mem_alloc(2 * sizeof *pair);
     struct writer w = {0};
     uptime_record_read(a, &pair[0]);
     uptime_record_read(b, &pair[1]);
     records_merge(&pair[0], &pair[1], &w);
     tallies_merge(&pair[0], &pair[1], &w);
     writer_finish(&w, out);
-    mem_free(pair);
 }
 
 /* ---- series ---- */

@@ -179,7 +179,7 @@ static void abort_record(struct services *s, const struct drill_order *o, int st
 int drill_run(struct services *s, const struct drill_order *o, struct node_place *place, struct job *job,
               json_t **result_r, struct err_detail *e)
 {
-    struct drill *d = mem_zalloc(sizeof *d);
+    AUTO_FREE struct drill *d = mem_zalloc(sizeof *d);
     const int64_t began_us = clock_steady_us() - job->rested_us;
     d->watch = place->place.salvage = &place->reading;
     d->e = e;
@@ -195,6 +195,5 @@ int drill_run(struct services *s, const struct drill_order *o, struct node_place
     scratch_close(&d->scratch);
     backup_close(&d->backup);
     buf_close(&d->lost);
-    mem_free(d);
     return rc;
 }

@@ -1,6 +1,7 @@
 /* Flags and keywords as one number. Pure. */
 #include "node/transfer/import/flag_state.h"
 
+#include "base/auto.h"
 #include "base/json.h"
 
 enum { KEYWORD_SHIFT = 6 };
@@ -57,15 +58,13 @@ json_t *flag_state_keywords(const struct flag_states *s, uint64_t state)
 static uint64_t keywords_unite(struct flag_states *s, uint64_t a, uint64_t b)
 {
     const json_t *lists[] = {flag_state_keywords(s, a), flag_state_keywords(s, b)};
-    struct number_map seen = {0};
+    AUTO(number_map) seen = {};
     json_auto_t *all = json_array();
     for (size_t list = 0; list < 2; list++)
         for (size_t k = 0; k < json_array_size(lists[list]); k++)
             if (number_map_add(&seen, name_checksum(json_slice_at(lists[list], k)) | 1, 0))
                 json_array_append(all, json_array_get(lists[list], k));
-    uint64_t state = flag_state_of(s, 0, all);
-    number_map_close(&seen);
-    return state;
+    return flag_state_of(s, 0, all);
 }
 
 uint64_t flag_state_merge(struct flag_states *s, uint64_t base, uint64_t source, uint64_t here)

@@ -433,7 +433,7 @@ int messages_line(struct importing *i, json_t *line, json_t **answer_r)
         return err_set(&i->e, ERR_PROTOCOL, "no mailbox is selected, or the batch has too many messages");
     if (json_is_true(json_object_get(line, "sample")))
         return sample_compare(i, json_array_get(told, 0), answer_r);
-    struct batch *b = mem_zalloc(sizeof *b);
+    AUTO_FREE struct batch *b = mem_zalloc(sizeof *b);
     int rc = 0;
     b->i = i;
     b->refused = json_array();
@@ -452,6 +452,5 @@ int messages_line(struct importing *i, json_t *line, json_t **answer_r)
         *answer_r = json_pack("{s:i, s:I, s:i, s:O}", "added", (int)b->added, "bytes", (json_int_t)b->bytes, "present",
                               (int)b->present, "refused", b->refused);
     json_decref(b->refused);
-    mem_free(b);
     return rc;
 }

@@ -445,7 +445,7 @@ static void alternative_tell(const struct restoring *r, const struct backup_plac
 
 static int restore_from(const struct config *c, struct backup_place *place, const struct restore_options *o)
 {
-    struct restoring *r = mem_zalloc(sizeof *r);
+    AUTO_FREE struct restoring *r = mem_zalloc(sizeof *r);
     r->keep_cold = o->keep_cold;
     r->c = c;
     const struct backup_watch watch = {r, progress};
@@ -478,7 +478,6 @@ static int restore_from(const struct config *c, struct backup_place *place, cons
     buf_close(&r->lost);
     buf_close(&r->notes);
     backup_close(&r->backup);
-    mem_free(r);
     return rc ? RESTORE_FAILED : incomplete ? RESTORE_INCOMPLETE : tampered ? RESTORE_TAMPERED : RESTORE_DONE;
 }
 

@@ -43,12 +43,11 @@ static int ca_read(const char *path, struct storage_config *c, struct err_detail
     FILE *file = fopen(path, "re");
     if (!file)
         return err_set(e, ERR_INVALID, "%s: %s", path, strerror(errno));
-    char *text = mem_alloc(STORAGE_CA_MAX + 1);
+    AUTO_FREE char *text = mem_alloc(STORAGE_CA_MAX + 1);
     const size_t n = fread(text, 1, STORAGE_CA_MAX + 1, file);
     const int rc = n ? storage_config_set(c, "ca", slice_make(text, n), e)
                      : err_set(e, ERR_INVALID, "%s: the file is empty or unreadable", path);
     (void)fclose(file);
-    mem_free(text);
     return rc;
 }
 

@@ -406,7 +406,7 @@ static int accounts_restore(struct restoring *r, struct services *s)
 int restore_in(struct services *s, const struct restore_order *o, const struct backup_watch *w,
                struct restore_result *result, struct err_detail *e)
 {
-    struct restoring *r = mem_zalloc(sizeof *r);
+    AUTO_FREE struct restoring *r = mem_zalloc(sizeof *r);
     *r = (struct restoring){.live = s->store, .o = o, .watch = w, .result = result, .e = e};
     *result = (struct restore_result){0};
     int rc = backup_open(o->place, o->point, &r->backup, e);
@@ -423,6 +423,5 @@ int restore_in(struct services *s, const struct restore_order *o, const struct b
     backup_close(&r->backup);
     buf_close(&r->record);
     json_decref(r->kept);
-    mem_free(r);
     return rc;
 }

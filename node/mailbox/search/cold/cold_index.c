@@ -165,18 +165,16 @@ static void pending_done(struct task *t)
 static void written_run(void *arg)
 {
     struct cold_index *x = arg;
-    pthread_mutex_lock(&x->lock);
+    AUTO_LOCK(&x->lock);
     task_queue_run(&x->written);
     pthread_cond_broadcast(&x->drained);
-    pthread_mutex_unlock(&x->lock);
 }
 
 static bool queue_reserve(struct cold_index *x, size_t n)
 {
-    pthread_mutex_lock(&x->lock);
+    AUTO_LOCK(&x->lock);
     bool has_room = x->queued < QUEUED_MAX;
     x->queued += has_room ? n : 0;
-    pthread_mutex_unlock(&x->lock);
     return has_room;
 }
 
@@ -209,10 +207,9 @@ void cold_index_put(struct cold_index *x, const struct body_hash *hash, struct s
 
 static void queue_wait(struct cold_index *x, size_t queued_max)
 {
-    pthread_mutex_lock(&x->lock);
+    AUTO_LOCK(&x->lock);
     while (x->queued > queued_max)
         pthread_cond_wait(&x->drained, &x->lock);
-    pthread_mutex_unlock(&x->lock);
 }
 
 void cold_index_throttle(struct cold_index *x)

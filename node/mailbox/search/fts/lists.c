@@ -269,7 +269,7 @@ static uint16_t *postings_sort(const struct buf *postings, size_t tokens, uint32
 
 static void draft_write(struct lists_draft *d, unsigned field, struct writer *w)
 {
-    uint32_t *starts = mem_zalloc((d->tokens.n + 1) * sizeof *starts);
+    AUTO_FREE uint32_t *starts = mem_zalloc((d->tokens.n + 1) * sizeof *starts);
     uint16_t *slots = postings_sort(&d->postings, d->tokens.n, starts);
     struct new_token *tokens = tokens_sort(&d->tokens);
     uint8_t text[1 + WORD_MAX] = {field_letter(field)};
@@ -281,7 +281,6 @@ static void draft_write(struct lists_draft *d, unsigned field, struct writer *w)
     }
     mem_free(tokens);
     mem_free(slots);
-    mem_free(starts);
     fts_vocabulary_close(&d->tokens);
     buf_close(&d->postings);
 }

@@ -1,5 +1,6 @@
 #include "node/mailbox/search/texts/texts.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/number_map.h"
@@ -145,10 +146,9 @@ void texts_notify(struct texts *t, uint64_t account, enum texts_event event)
         return;
     struct files *f = files_of(t);
     uint64_t key = account * TEXTS_EVENTS + event;
-    pthread_mutex_lock(&f->lock);
+    AUTO_LOCK(&f->lock);
     if (number_map_add(&f->has_event, key, 0))
         buf_put_u64(&f->events, key);
-    pthread_mutex_unlock(&f->lock);
 }
 
 void texts_events_take(struct texts *t, void (*each)(void *arg, uint64_t account, enum texts_event event), void *arg)
@@ -209,11 +209,9 @@ static struct pin *pin_find(struct files *f, uint64_t account)
 bool texts_pin(struct texts *t, uint64_t account)
 {
     struct files *f = files_of(t);
-    pthread_mutex_lock(&f->lock);
+    AUTO_LOCK(&f->lock);
     *pin_find(f, account) = (struct pin){account, clock_steady_ms() + PIN_MS};
-    bool is_still = f->writing != account;
-    pthread_mutex_unlock(&f->lock);
-    return is_still;
+    return f->writing != account;
 }
 
 /* ---- writing ---- */
@@ -221,11 +219,10 @@ bool texts_pin(struct texts *t, uint64_t account)
 bool texts_write_begin(struct texts *t, uint64_t account)
 {
     struct files *f = files_of(t);
-    pthread_mutex_lock(&f->lock);
+    AUTO_LOCK(&f->lock);
     const struct pin *p = pin_find(f, account);
     bool is_free = p->account != account || p->until_ms < clock_steady_ms();
     f->writing = is_free ? account : 0;
-    pthread_mutex_unlock(&f->lock);
     return is_free;
 }
 
