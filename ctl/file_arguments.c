@@ -5,7 +5,6 @@
 #include "ctl/text_file.h"
 #include "protocol/admin/text.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 enum { FILE_ARGUMENT_MAX = 256 * 1024 };

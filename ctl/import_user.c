@@ -19,11 +19,7 @@ static int perform(struct connection *c, const char *verb, json_t *args, struct 
 {
     AUTO(admin_answer) a = {};
     int rc = ask(c, verb, args, &a, e);
-    if (rc)
-        return rc;
-    if (a.kind == ADMIN_ERROR)
-        rc = err_set(e, a.code, "%s", a.text);
-    return rc;
+    return rc == 0 && a.kind == ADMIN_ERROR ? err_set(e, a.code, "%s", a.text) : rc;
 }
 
 int import_user_prepare(struct connection *c, const struct moving *who, bool *keeps_password_r, struct err_detail *e)

@@ -6,7 +6,6 @@
 #include "ctl/text_file.h"
 #include "protocol/admin/routes.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 enum { TOKEN_FILE_MAX = 4096 };

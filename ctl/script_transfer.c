@@ -21,11 +21,6 @@ int script_send(struct connection *c, json_t *args, struct slice text, struct ad
     }
 }
 
-static json_int_t number(const struct admin_answer *a, const char *name)
-{
-    return json_get_int(a->data, name);
-}
-
 int script_fetch(struct connection *c, json_t *args, struct buf *text, struct admin_answer *answer_r,
                  struct err_detail *e)
 {
@@ -38,14 +33,14 @@ int script_fetch(struct connection *c, json_t *args, struct buf *text, struct ad
         if (rc != 0 || answer_r->kind == ADMIN_ERROR)
             return rc;
         struct slice encoded = json_get_slice(answer_r->data, "base64");
-        if (offset > 0 && version != number(answer_r, "version"))
+        if (offset > 0 && version != json_get_int(answer_r->data, "version"))
             rc = err_set(e, ERR_BUSY, "the script was replaced while it was being read: try again");
         else if (base64_decode(encoded, ADMIN_SCRIPT_CHUNK, text) == 0 &&
-                 (json_int_t)buf_len(text) == number(answer_r, "size"))
+                 (json_int_t)buf_len(text) == json_get_int(answer_r->data, "size"))
             return 0;
         else if (buf_len(text) == offset)
             rc = err_set(e, ERR_PROTOCOL, "malformed response: a chunk of the script is missing");
-        version = number(answer_r, "version");
+        version = json_get_int(answer_r->data, "version");
         admin_answer_close(answer_r);
         if (rc != 0)
             return rc;

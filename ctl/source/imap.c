@@ -2,6 +2,7 @@
 #include "ctl/source/imap_client.h"
 #include "protocol/backend.h"
 #include "protocol/imap/text.h"
+#include "protocol/imap/use.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -54,15 +55,7 @@ static bool begins(struct slice name, struct slice prefix)
 
 static unsigned use_of(struct slice attribute)
 {
-    static const struct {
-        const char *name;
-        unsigned use;
-    } uses[] = {{"\\Archive", USE_ARCHIVE}, {"\\Drafts", USE_DRAFTS}, {"\\Flagged", USE_FLAGGED},
-                {"\\Junk", USE_JUNK},       {"\\Sent", USE_SENT},     {"\\Trash", USE_TRASH}};
-    for (size_t i = 0; i < sizeof uses / sizeof uses[0]; i++)
-        if (slice_ieq(attribute, slice_str(uses[i].name)))
-            return uses[i].use;
-    return 0;
+    return slice_iskip(&attribute, "\\") ? imap_use_parse(attribute) : USE_NONE;
 }
 
 struct listed {

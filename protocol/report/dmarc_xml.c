@@ -6,7 +6,6 @@
 #include "base/utf8.h"
 
 #include <arpa/inet.h>
-#include <ctype.h>
 #include <expat.h>
 #include <stdlib.h>
 

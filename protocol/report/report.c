@@ -3,8 +3,6 @@
 #include "base/trim.h"
 #include "protocol/dmarc/dmarc.h"
 
-#include <ctype.h>
-
 int report_record_add(struct report *r, const struct report_record *record, struct err_detail *e)
 {
     if (r->record_n == REPORT_RECORDS_MAX)

@@ -6,7 +6,6 @@
 #include "protocol/mime/text.h"
 #include "protocol/smtp/internal.h"
 
-#include <ctype.h>
 #include <stdckdint.h>
 
 /* These words go into Received. */

@@ -25,8 +25,7 @@ void scheduler_release_after(struct scheduler *s, uint64_t ms)
 
 static void plan_close(struct scheduler *s)
 {
-    if (s->view)
-        store_view_close(&s->view);
+    store_view_close(&s->view);
     number_map_close(&s->times);
     s->times = (struct number_map){0};
     notice_clear(&s->notice);

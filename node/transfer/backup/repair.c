@@ -3,6 +3,7 @@
 #include "node/mailbox/objectstore/monitor.h"
 #include "node/mailbox/objectstore/storage.h"
 #include "node/core/runtime/body_source.h"
+#include "store/account_load.h"
 
 enum { BATCH_BYTES = 8 << 20, LIST_MAX = 256, CACHE_BYTES = 8 << 20 };
 
@@ -17,7 +18,6 @@ static void batch_drop(struct repair *r)
 /* Bodies of damaged packs become hot again, with the same deadlines as in store/cold/recall.c. */
 static int batch_commit(struct repair *r, struct waiter *w)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__BodyRecall recall = MERLION__BODY_RECALL__INIT;
     Merlion__Body bodies[REPAIR_BATCH], *list[REPAIR_BATCH];
     int64_t deadline_ms = replication_time_ms(r->services->replication) + COLD_RECALL_WAIT_MS;
@@ -32,9 +32,8 @@ static int batch_commit(struct repair *r, struct waiter *w)
         list[recall.n_bodies++] = &bodies[i];
     }
     recall.bodies = list;
-    command.op_case = MERLION__COMMAND__OP_BODY_RECALL;
-    command.body_recall = &recall;
-    return write_bodies_then_command(r->services, w, r->body, r->n, recall.n_bodies ? &command : NULL, r->e);
+    const Merlion__Command *command = LOAD_COMMAND(BODY_RECALL, body_recall, &recall);
+    return write_bodies_then_command(r->services, w, r->body, r->n, recall.n_bodies ? command : NULL, r->e);
 }
 
 static int batch_store(struct repair *r)

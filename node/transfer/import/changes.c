@@ -2,6 +2,7 @@
 #include "node/transfer/import/internal.h"
 
 #include "node/transfer/import/keywords.h"
+#include "store/account_load.h"
 
 #include <stdlib.h>
 
@@ -53,12 +54,9 @@ static int steps_run(struct importing *i, struct uid_set *uids, const Merlion__C
 int import_expunge(struct importing *i, struct uid_set *uids)
 {
     Merlion__Expunge x = MERLION__EXPUNGE__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
     x.mailbox = i->mailbox;
     x.even_undeleted = true;
-    c.op_case = MERLION__COMMAND__OP_EXPUNGE;
-    c.expunge = &x;
-    return steps_run(i, uids, &c, (struct selection){&x.uids, &x.n_uids, &x.origin});
+    return steps_run(i, uids, LOAD_COMMAND(EXPUNGE, expunge, &x), (struct selection){&x.uids, &x.n_uids, &x.origin});
 }
 
 static int flags_store(struct importing *i, struct uid_set *uids, uint64_t state, uint64_t unchanged_since)
@@ -66,7 +64,6 @@ static int flags_store(struct importing *i, struct uid_set *uids, uint64_t state
     AUTO_ARENA a = {};
     const json_t *names = flag_state_keywords(&i->map.states, state);
     Merlion__StoreFlags s = MERLION__STORE_FLAGS__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
     const struct selection selection = {&s.uids, &s.n_uids, &s.origin};
     s.mailbox = i->mailbox;
     s.mode = MERLION__STORE_FLAGS__MODE__REPLACE;
@@ -76,12 +73,11 @@ static int flags_store(struct importing *i, struct uid_set *uids, uint64_t state
     s.keywords = arena_alloc(&a, (json_array_size(names) + 1) * sizeof(char *));
     for (; s.n_keywords < json_array_size(names); s.n_keywords++)
         s.keywords[s.n_keywords] = arena_str(&a, slice_str(json_string_value(json_array_get(names, s.n_keywords))));
-    c.op_case = MERLION__COMMAND__OP_STORE_FLAGS;
-    c.store_flags = &s;
-    int rc = steps_run(i, uids, &c, selection);
+    const Merlion__Command *c = LOAD_COMMAND(STORE_FLAGS, store_flags, &s);
+    int rc = steps_run(i, uids, c, selection);
     if (rc == ERR_TOOBIG || rc == ERR_INVALID) {
         s.n_keywords = import_keywords_known(i->services->store, i->mailbox, s.keywords, s.n_keywords);
-        rc = steps_run(i, uids, &c, selection);
+        rc = steps_run(i, uids, c, selection);
     }
     return rc;
 }
@@ -118,10 +114,7 @@ int import_flags_apply(struct importing *i, struct flag_changes *c, uint64_t unc
 int import_mailbox_delete(struct importing *i, const char *name)
 {
     Merlion__MailboxDelete m = MERLION__MAILBOX_DELETE__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
     m.account = i->account;
     m.name = (char *)(uintptr_t)name;
-    c.op_case = MERLION__COMMAND__OP_MAILBOX_DELETE;
-    c.mailbox_delete = &m;
-    return import_do(i, &c);
+    return import_do(i, LOAD_COMMAND(MAILBOX_DELETE, mailbox_delete, &m));
 }

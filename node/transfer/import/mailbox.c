@@ -1,6 +1,7 @@
 /* The mailbox that mail goes into: it is made, subscribed to, and takes over the other one's UIDs as far as it can. */
 #include "node/transfer/import/internal.h"
 
+#include "store/account_load.h"
 #include "store/names.h"
 
 int import_view_open(struct importing *i, struct store_view **v_r)
@@ -26,25 +27,19 @@ int import_mailbox_view(struct importing *i, struct store_view **v_r, struct sto
 int import_subscribe(struct importing *i, const char *name, bool on)
 {
     Merlion__Subscribe s = MERLION__SUBSCRIBE__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
     s.account = i->account;
     s.name = (char *)(uintptr_t)name;
     s.on = on;
-    c.op_case = MERLION__COMMAND__OP_SUBSCRIBE;
-    c.subscribe = &s;
-    return import_do(i, &c);
+    return import_do(i, LOAD_COMMAND(SUBSCRIBE, subscribe, &s));
 }
 
 static int create(struct importing *i, char *name, uint32_t use)
 {
     Merlion__MailboxCreate m = MERLION__MAILBOX_CREATE__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
     m.account = i->account;
     m.name = name;
     m.use = use;
-    c.op_case = MERLION__COMMAND__OP_MAILBOX_CREATE;
-    c.mailbox_create = &m;
-    return import_do(i, &c);
+    return import_do(i, LOAD_COMMAND(MAILBOX_CREATE, mailbox_create, &m));
 }
 
 struct same_use {
@@ -127,13 +122,10 @@ static bool follows(const struct importing *i, const struct target *t)
 static int origin_tell(struct importing *i, uint32_t uidnext)
 {
     Merlion__MailboxOrigin o = MERLION__MAILBOX_ORIGIN__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
     o.mailbox = i->mailbox;
     o.uidvalidity = i->origin;
     o.uidnext = uidnext;
-    c.op_case = MERLION__COMMAND__OP_MAILBOX_ORIGIN;
-    c.mailbox_origin = &o;
-    return import_do(i, &c);
+    return import_do(i, LOAD_COMMAND(MAILBOX_ORIGIN, mailbox_origin, &o));
 }
 
 /* The UID after the last one below `next` that the mailbox has or had. Its own UIDs are far above those of the source. */

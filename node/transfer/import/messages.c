@@ -7,6 +7,7 @@
 #include "node/transfer/import/keywords.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/repair.h"
+#include "store/account_load.h"
 #include "store/bodies.h"
 
 #include <unistd.h>
@@ -307,7 +308,6 @@ static int append(struct batch *b, unsigned first, unsigned n, enum keep keyword
     AUTO_ARENA a = {};
     Merlion__AppendMessage *all[IMPORT_MESSAGES_MAX];
     Merlion__Append ap = MERLION__APPEND__INIT;
-    Merlion__Command c = MERLION__COMMAND__INIT;
     Merlion__Result *r = NULL;
     uint64_t voters;
     for (unsigned k = first; k < first + n; k++)
@@ -316,9 +316,8 @@ static int append(struct batch *b, unsigned first, unsigned n, enum keep keyword
     ap.mailbox = i->mailbox;
     ap.origin = i->late ? 0 : i->origin;
     ap.messages = all;
-    c.op_case = MERLION__COMMAND__OP_APPEND;
-    c.append = &ap;
-    int rc = ap.n_messages ? write_command(i->services, &i->waiter, &c, &r, &voters, &i->e) : 0;
+    const Merlion__Command *c = LOAD_COMMAND(APPEND, append, &ap);
+    int rc = ap.n_messages ? write_command(i->services, &i->waiter, c, &r, &voters, &i->e) : 0;
     if (r) {
         stored_note(b, first, n, r);
         merlion__result__free_unpacked(r, NULL);
