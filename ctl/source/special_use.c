@@ -139,10 +139,7 @@ unsigned special_use_of(struct slice level)
 
 static struct slice prefix_drop(struct slice name)
 {
-    static const char *const prefixes[] = {"INBOX/", "[Gmail]/", "[Google Mail]/"};
-    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
-        if (slice_istarts(name, slice_str(prefixes[i])))
-            return slice_from(name, strlen(prefixes[i]));
+    (void)(slice_iskip(&name, "INBOX/") || slice_iskip(&name, "[Gmail]/") || slice_iskip(&name, "[Google Mail]/"));
     return name;
 }
 

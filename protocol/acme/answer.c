@@ -37,10 +37,7 @@ static bool url_take(const char *directory, const json_t *value, char out[ACME_U
 {
     const char *url = json_string_value(value);
     out[0] = 0;
-    if (!url || !acme_url_is_allowed(directory, url))
-        return false;
-    snprintf(out, ACME_URL_MAX, "%s", url);
-    return true;
+    return url && acme_url_is_allowed(directory, url) && slice_copy(out, ACME_URL_MAX, slice_str(url));
 }
 
 int acme_directory_read(const char *directory, struct slice json, struct acme_directory *d)
@@ -113,8 +110,7 @@ int acme_authorization_read(const char *directory, struct slice json, struct acm
     a->challenge[0] = a->token[0] = 0;
     a->refusal = (struct acme_refusal){{0}, {0}};
     JSON_EACH(challenge, json_object_get(all, "challenges")) {
-        const char *type = json_string_value(json_object_get(challenge, "type"));
-        if (!type || strcmp(type, "http-01") != 0)
+        if (strcmp(json_get_text(challenge, "type"), "http-01") != 0)
             continue;
         good = good && url_take(directory, json_object_get(challenge, "url"), a->challenge);
         const char *token = json_string_value(json_object_get(challenge, "token"));

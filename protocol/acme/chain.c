@@ -91,9 +91,7 @@ bool acme_renewal_id(struct slice pem, char id_r[ACME_RENEWAL_ID_MAX], struct ac
         renewal_id_put(x, &id);
     }
     size_t n = buf_len(&id) < ACME_RENEWAL_ID_MAX ? buf_len(&id) : 0;
-    if (n)
-        memcpy(id_r, buf_slice(&id).p, n);
-    id_r[n] = 0;
+    slice_copy(id_r, ACME_RENEWAL_ID_MAX, slice_first(buf_slice(&id), n));
     X509_free(x);
     BIO_free(in);
     ERR_clear_error();

@@ -1,6 +1,7 @@
 #include "protocol/acme/internal.h"
 
 #include "base/base64.h"
+#include "base/hash.h"
 #include "base/mem.h"
 
 #include <openssl/core_names.h>
@@ -8,7 +9,7 @@
 #include <openssl/rsa.h>
 #include <openssl/x509.h>
 
-enum { SIDE = 32, HASH = 32 };
+enum { SIDE = 32 };
 
 struct acme_key *acme_key_make(void)
 {
@@ -91,8 +92,6 @@ void acme_key_public(const struct acme_key *k, struct buf *out)
 void acme_key_thumbprint(const struct acme_key *k, struct buf *out)
 {
     AUTO_BUF public = {};
-    uint8_t hash[HASH];
     acme_key_public(k, &public);
-    ENSURE(EVP_Digest(buf_slice(&public).p, buf_len(&public), hash, NULL, EVP_sha256(), NULL) == 1);
-    base64url_encode(slice_make(hash, sizeof hash), out);
+    base64url_encode(slice_make(body_hash_of(buf_slice(&public)).b, BODY_HASH_SIZE), out);
 }

@@ -168,11 +168,9 @@ static int request_take(json_t *root, struct admin_request *r_r, struct err_deta
         json_decref(args);
         return rv;
     }
-    const char *by = json_string_value(json_object_get(root, "by"));
-    const char *path_id = json_string_value(json_object_get(root, "path_identity"));
     *r_r = (struct admin_request){.verb = verb, .args = args, .preview = previewed != NULL};
-    snprintf(r_r->by, sizeof(r_r->by), "%s", by ? by : "");
-    snprintf(r_r->path_identity, sizeof(r_r->path_identity), "%s", path_id ? path_id : "");
+    snprintf(r_r->by, sizeof(r_r->by), "%s", json_get_text(root, "by"));
+    snprintf(r_r->path_identity, sizeof(r_r->path_identity), "%s", json_get_text(root, "path_identity"));
     return 0;
 }
 
@@ -286,13 +284,7 @@ static json_t *text_json(const char *text)
 
 void admin_ok_write(json_t *data, struct buf *out)
 {
-    json_t *root = json_object();
-
-    json_object_set_new(root, "ok", json_true());
-    if (data)
-        json_object_set(root, "data", data);
-    else
-        json_object_set_new(root, "data", json_null());
+    json_t *root = json_pack("{s:b, s:O?}", "ok", true, "data", data);
     if (line_write(root, ADMIN_ANSWER_MAX, out) != 0)
         admin_error_write(ERR_TOOBIG, "the response is too large",
                           "narrow the request, for example to one domain; mailctl export lists all users", out);
@@ -309,20 +301,13 @@ void admin_progress_write(json_t *progress, struct buf *out)
 static json_t *error_json(const char *text)
 {
     AUTO_BUF hidden = {};
-    json_t *value = text_json((const char *)url_passwords_hide(slice_str(text), &hidden).p);
-
-    return value;
+    return text_json((const char *)url_passwords_hide(slice_str(text), &hidden).p);
 }
 
 static int error_write(int code, const char *text, const char *hint, struct buf *out)
 {
-    json_t *root = json_object();
-
-    json_object_set_new(root, "ok", json_false());
-    json_object_set_new(root, "code", json_string(err_name(code)));
-    json_object_set_new(root, "error", error_json(text));
-    if (hint)
-        json_object_set_new(root, "hint", error_json(hint));
+    json_t *root = json_pack("{s:b, s:s, s:o, s:o*}", "ok", false, "code", err_name(code), "error", error_json(text),
+                             "hint", hint ? error_json(hint) : NULL);
     return line_write(root, ADMIN_LINE_MAX, out);
 }
 

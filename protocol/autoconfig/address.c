@@ -26,11 +26,7 @@ static bool is_address(struct slice s)
 static bool take(struct slice s, char out[SETUP_ADDRESS_MAX])
 {
     out[0] = 0;
-    if (s.n >= SETUP_ADDRESS_MAX || !is_address(s))
-        return false;
-    memcpy(out, s.p, s.n);
-    out[s.n] = 0;
-    return true;
+    return s.n < SETUP_ADDRESS_MAX && is_address(s) && slice_copy(out, SETUP_ADDRESS_MAX, s);
 }
 
 /* Of a form or a link. A '+' stays one: no address has spaces. */
@@ -43,13 +39,11 @@ static bool encoded_take(struct slice in, char out[SETUP_ADDRESS_MAX])
 
 bool setup_address_query(struct slice query, char out[SETUP_ADDRESS_MAX])
 {
-    static const struct slice name = {(const uint8_t *)"emailaddress=", 13};
     out[0] = 0;
     while (query.n > 0) {
         struct slice pair = split_next(&query, '&');
-        if (!slice_istarts(pair, name) || pair.n == name.n)
-            continue;
-        return encoded_take(slice_from(pair, name.n), out);
+        if (slice_iskip(&pair, "emailaddress=") && pair.n > 0)
+            return encoded_take(pair, out);
     }
     return true;
 }
@@ -69,8 +63,7 @@ bool setup_address_xml(struct slice body, char out[SETUP_ADDRESS_MAX])
     if (from == body.n || !slice_istarts(slice_from(rest, text.n), SLICE_LITERAL("</EMailAddress>")) ||
         find(rest, open) < rest.n)
         return false;
-    text = trim_both(text, TRIM_SPACE);
-    return take(text, out);
+    return take(trim_both(text, TRIM_SPACE), out);
 }
 
 bool setup_wants_other(struct slice body)
@@ -84,12 +77,8 @@ bool setup_wants_other(struct slice body)
 
 struct slice setup_domain_host(struct slice host)
 {
-    static const struct slice names[] = {
-        {(const uint8_t *)"autoconfig.", 11}, {(const uint8_t *)"autodiscover.", 13}, {(const uint8_t *)"mta-sts.", 8}};
     host = slice_first(host, slice_find(host, ':'));
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (slice_istarts(host, names[i]))
-            return slice_from(host, names[i].n);
+    (void)(slice_iskip(&host, "autoconfig.") || slice_iskip(&host, "autodiscover.") || slice_iskip(&host, "mta-sts."));
     return host;
 }
 

@@ -53,7 +53,7 @@ static const char *key_objection(const struct dkim_signature *s, struct slice re
 static enum dkim_result key_read(const struct dkim_signature *s, struct slice record, struct sign_key **k_r,
                                  const char **why_r)
 {
-    struct buf text = {0}, der = {0};
+    AUTO_BUF text = {}, der = {};
     struct slice p = dkim_tag(record, "p");
     *why_r = NULL;
     if (p.n == 0)
@@ -62,8 +62,6 @@ static enum dkim_result key_read(const struct dkim_signature *s, struct slice re
     if (!*why_r && (base64_decode(buf_slice(&text), KEY_MAX, &der) != 0 ||
                     sign_key_public_read(s->kind, buf_slice(&der), k_r) != 0))
         *why_r = "malformed public key";
-    buf_close(&text);
-    buf_close(&der);
     if (*why_r)
         return DKIM_PERMERROR;
     unsigned bits = sign_key_bits(*k_r);

@@ -64,9 +64,7 @@ bool dmarc_record_read(struct slice text, struct dmarc_record *r_r)
     r_r->dkim_strict = is_letter(value[TAG_ADKIM], 's');
     r_r->spf_strict = is_letter(value[TAG_ASPF], 's');
     r_r->testing = is_letter(value[TAG_T], 'y');
-    uint64_t percent;
-    if (value[TAG_PCT].n > 0 && slice_u64(value[TAG_PCT], 100, &percent) == 0)
-        r_r->exempt_percent = 100 - (unsigned)percent;
+    r_r->exempt_percent = 100 - (unsigned)slice_u64_or(value[TAG_PCT], 100, 100);
     if (is_letter(value[TAG_PSD], 'y') || is_letter(value[TAG_PSD], 'n'))
         r_r->suffix = (char)(value[TAG_PSD].p[0] | 0x20);
     r_r->wants_reports = slice_find(value[TAG_RUA], ':') < value[TAG_RUA].n;

@@ -223,13 +223,12 @@ void imap_append_run(struct imap *im)
 void imap_replace_run(struct imap *im)
 {
     struct append *p = im->data;
-    struct uid_set uids = {0};
+    AUTO(uid_set) uids = {};
     if (imap_read_only(im))
         return;
     bool known = imap_resolve(im, &(struct imap_set){.spans = &p->replaces, .n = 1}, &uids);
     if (known) /* otherwise the command may have ended, which frees p */
         p->replaced = uids.n > 0 ? uids.ranges[0].first : 0;
-    uid_set_close(&uids);
     if (known && p->replaced == 0)
         imap_finish(im, no_replaced);
     else if (known)

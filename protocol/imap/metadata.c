@@ -1,6 +1,7 @@
 /* METADATA (RFC 5464): annotations of mailboxes and of the server, and a mailbox's special use as one (RFC 6154 4). */
 #include "protocol/imap/internal.h"
 
+#include "base/text.h"
 #include "protocol/imap/layout.h"
 #include "protocol/imap/use.h"
 
@@ -27,14 +28,10 @@ static bool take_entry(struct imap *im, struct imap_args *a, struct metadata *m)
         return false;
     if (m->n == METADATA_ENTRIES_MAX)
         return imap_args_over(a, METADATA_ENTRIES_MAX, "entries in a command");
-    bool good = in.n > 1 && in.p[0] == '/' && in.p[in.n - 1] != '/';
-    uint8_t *lower = arena_alloc(&im->arena, in.n + 1);
-    for (size_t i = 0; i < in.n; i++) {
-        uint8_t c = in.p[i];
-        good = good && c > ' ' && c < 0x7f && c != '*' && c != '%' && !(c == '/' && i > 0 && in.p[i - 1] == '/');
-        lower[i] = c >= 'A' && c <= 'Z' ? (uint8_t)(c | 0x20) : c;
-    }
-    struct slice name = slice_make(lower, in.n), shared = SLICE_LITERAL("/shared"), private = SLICE_LITERAL("/private");
+    const struct slice name = arena_lower(&im->arena, in);
+    bool good = in.n > 1 && in.p[0] == '/' && in.p[in.n - 1] != '/' && slice_is_visible(in, "*%") &&
+                !slice_contains(in, SLICE_LITERAL("//"));
+    const struct slice shared = SLICE_LITERAL("/shared"), private = SLICE_LITERAL("/private");
     size_t top = slice_find(slice_from(name, 1), '/') + 1;
     good = good && (slice_eq(slice_first(name, top), shared) || slice_eq(slice_first(name, top), private));
     m->entries[m->n++].name = name;
@@ -124,12 +121,7 @@ static bool is_wanted(const struct metadata *m, struct slice name)
 {
     for (unsigned i = 0; i < m->n; i++) {
         struct slice top = m->entries[i].name;
-        if (name.n < top.n || !slice_eq(slice_first(name, top.n), top) || (name.n > top.n && name.p[top.n] != '/'))
-            continue;
-        unsigned depth = 0;
-        for (size_t at = top.n; at < name.n; at++)
-            depth += name.p[at] == '/';
-        if (depth <= m->depth)
+        if (slice_is_within(name, top) && slice_count(slice_from(name, top.n), '/') <= m->depth)
             return true;
     }
     return false;

@@ -48,10 +48,9 @@ static void take_text(struct parse *p, struct search_key *k)
         p->s->bad_charset = "NO [BADCHARSET (UTF-8 US-ASCII)] Search string is not valid UTF-8";
         text = SLICE_LITERAL("");
     }
-    struct buf folded = {0};
+    AUTO_BUF folded = {};
     text_fold(text, &folded);
     p->folded += buf_len(&folded);
-    buf_close(&folded);
     if (p->folded > SEARCH_TEXTS_MAX)
         imap_args_over(p->a, SEARCH_TEXTS_MAX, "bytes of search strings");
     if (p->a->error != NULL)

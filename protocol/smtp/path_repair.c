@@ -51,15 +51,12 @@ static struct slice brackets_strip(struct slice path)
 /* Removes quotes around a whole address, and the prefixes that address books and links put before one. */
 static struct slice wrapping_strip(struct slice text)
 {
-    static const char *const prefixes[] = {"SMTP:", "mailto:"};
 
     if (!slice_has(text, '@'))
         return text;
     if (text.p[0] == '"' && slice_find(slice_from(text, 1), '"') + 2 == text.n && !slice_has(text, '\\'))
         text = slice_make(text.p + 1, text.n - 2);
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
-        if (slice_istarts(text, slice_str(prefixes[i])))
-            return slice_from(text, strlen(prefixes[i]));
+    (void)(slice_iskip(&text, "SMTP:") || slice_iskip(&text, "mailto:"));
     return text;
 }
 

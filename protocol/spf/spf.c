@@ -218,8 +218,7 @@ static struct slice target(struct spf *s, const struct spf_term *t)
         name.n--;
     while (name.n > SPF_NAME_MAX)
         name = slice_from(name, slice_find(name, '.') + 1);
-    name = arena_copy(&s->arena, name);
-    return name;
+    return arena_copy(&s->arena, name);
 }
 
 static void a_took(struct spf *s, const struct spf_answer *a)

@@ -24,10 +24,8 @@ enum { MECHANISMS = sizeof mechanisms / sizeof mechanisms[0], ADDRESS_TEXT = 46 
 static bool network_read(struct slice text, int family, struct spf_address *a)
 {
     char copy[ADDRESS_TEXT + 1];
-    if (text.n > ADDRESS_TEXT || slice_find(text, 0) < text.n)
+    if (!slice_copy(copy, sizeof copy, text) || slice_find(text, 0) < text.n)
         return false;
-    memcpy(copy, text.p, text.n);
-    copy[text.n] = 0;
     a->n = family == AF_INET ? 4 : 16;
     return inet_pton(family, copy, a->b) == 1;
 }
@@ -123,8 +121,7 @@ static bool term_read(struct slice text, struct spf_term *t)
 /* The next word; false at the end. */
 static bool word_next(struct slice record, size_t *at, struct slice *word_r)
 {
-    while (*at < record.n && record.p[*at] == ' ')
-        ++*at;
+    *at += slice_span(slice_from(record, *at), " ");
     struct slice rest = slice_from(record, *at);
     *word_r = slice_first(rest, slice_find(rest, ' '));
     *at += word_r->n;
