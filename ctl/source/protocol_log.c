@@ -73,15 +73,14 @@ static bool is_shown(struct slice word, bool is_prose)
 /* A quoted string is one word. A single quote reaches to the last one, because the text between may have apostrophes. */
 static size_t word_length(struct slice text)
 {
-    size_t n = 0;
     if (text.p[0] == '\'') {
         const uint8_t *last = memrchr(text.p, '\'', text.n);
         return last == text.p ? text.n : (size_t)(last - text.p) + 1;
     }
-    if (text.p[0] != '"') {
-        return n + slice_cspan(slice_from(text, n), " \"()[]{}:,*/=");
-    }
-    for (n = 1; n < text.n && text.p[n] != '"'; n++)
+    if (text.p[0] != '"')
+        return slice_cspan(text, " \"()[]{}:,*/=");
+    size_t n = 1;
+    for (; n < text.n && text.p[n] != '"'; n++)
         n += text.p[n] == '\\';
     return n + 1;
 }

@@ -40,8 +40,7 @@ static bool label_write(struct slice label, bool is_top, struct buf *out)
         buf_append_slice(out, label);
         return true;
     }
-    for (size_t i = 0; i < label.n && i < LABEL_MAX; i++)
-        lower[i] = (char)tolower(label.p[i]);
+    slice_lower(lower, slice_first(label, LABEL_MAX));
     bool safe = label.n <= LABEL_MAX && idn2_to_unicode_8z8z(lower, &unicode, 0) == IDN2_OK &&
                 idn2_to_ascii_8z(unicode, &again, IDN2_NFC_INPUT | IDN2_NONTRANSITIONAL) == IDN2_OK &&
                 strcmp(again, lower) == 0 && matches(plain_pattern, unicode) &&

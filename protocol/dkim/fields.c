@@ -1,7 +1,5 @@
 #include "protocol/dkim/internal.h"
 
-#include <ctype.h>
-
 size_t dkim_fields_count(struct slice header)
 {
     struct header_field one;
@@ -38,8 +36,7 @@ const struct header_field *dkim_fields_take(struct dkim_fields *f, struct slice 
 void dkim_value_canonical(struct slice name, struct slice value, struct buf *out)
 {
     bool blank = false, any = false;
-    for (size_t i = 0; i < name.n; i++)
-        buf_append_byte(out, (uint8_t)tolower(name.p[i]));
+    buf_commit(out, slice_lower(buf_reserve(out, name.n), name).n);
     buf_append_byte(out, ':');
     for (size_t i = 0; i < value.n; i++) {
         uint8_t c = value.p[i];

@@ -33,8 +33,7 @@ static void ending_take(struct slice name, char out[ATTACHMENT_ENDING_MAX + 1])
     const uint8_t *dot = name.n ? memrchr(name.p, '.', name.n) : NULL;
     struct slice ending = dot ? slice_from(name, (size_t)(dot + 1 - name.p)) : slice_make(NULL, 0);
     char text[ATTACHMENT_ENDING_MAX + 1] = {0};
-    for (size_t i = 0; i < ending.n && i < ATTACHMENT_ENDING_MAX; i++)
-        text[i] = (char)(ending.p[i] >= 'A' && ending.p[i] <= 'Z' ? ending.p[i] | 0x20 : ending.p[i]);
+    slice_lower(text, slice_first(ending, ATTACHMENT_ENDING_MAX));
     if (ending.n <= ATTACHMENT_ENDING_MAX && is_word(slice_str(text)))
         memcpy(out, text, sizeof text);
 }

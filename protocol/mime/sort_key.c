@@ -30,12 +30,11 @@ void sort_key_casemap(struct slice text, struct buf *out)
 {
     for (text = slice_from(text, ascii_collate(text, out)); text.n > 0;) {
         int32_t code;
-        int n = utf8_step(text.p, text.n, &code);
-        if (n > 0)
+        const struct slice character = utf8_take(&text, &code);
+        if (code >= 0)
             character_collate(code, out);
         else
-            buf_append_byte(out, text.p[0]);
-        text = slice_from(text, n > 0 ? (size_t)n : 1);
+            buf_append_slice(out, character);
         if (text.n > 0 && text.p[0] < 0x80)
             text = slice_from(text, ascii_collate(text, out));
     }

@@ -178,8 +178,7 @@ void pop3_user_run(struct pop3 *p, struct slice arg)
         pop3_err(p, "", "Usage: USER <email address>");
         return;
     }
-    memcpy(p->name, name.p, name.n);
-    p->name[name.n] = '\0';
+    slice_copy(p->name, sizeof(p->name), name);
     pop3_ok(p, "Password required"); /* for every name: who exists is not told */
 }
 

@@ -1,6 +1,7 @@
 /* From the greeting to READY: EHLO and what it offers, STARTTLS, AUTH. */
 #include "protocol/smtp/client_internal.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "protocol/oauth/oauth.h"
 #include "protocol/smtp/origin.h"
@@ -69,8 +70,7 @@ void client_ehlo_line(struct smtp_client *c, struct slice line)
             *(bool *)((char *)&c->offers + flags[i].at) = true;
     if (slice_ieq(name, SLICE_LITERAL("SIZE"))) {
         c->offers.size = true;
-        if (slice_u64(rest, UINT64_MAX, &c->offers.size_max) != 0)
-            c->offers.size_max = 0;
+        c->offers.size_max = slice_u64_or(rest, UINT64_MAX, 0);
     } else if (slice_ieq(name, SLICE_LITERAL("AUTH"))) {
         auth_take(&c->offers, rest);
     } else if (slice_istarts(name, SLICE_LITERAL("AUTH="))) {
@@ -87,14 +87,13 @@ static void ready(struct smtp_client *c)
 
 static void plain_response(const struct smtp_client *c, struct buf *out)
 {
-    AUTO_BUF message = {};
+    AUTO_SECRET message = {};
 
     buf_append_byte(&message, 0);
     buf_append_str(&message, c->user);
     buf_append_byte(&message, 0);
     buf_append_str(&message, c->password);
     base64_encode(buf_slice(&message), out);
-    mem_wipe(message.base, message.cap);
 }
 
 /* TLS is decided: log in if we are to. */

@@ -10,21 +10,16 @@ size_t client_text_copy(struct slice text, char *out, size_t max)
 {
     size_t n = 0;
 
-    for (size_t i = 0; i < text.n;) {
-        int32_t code = 0;
-        int step = utf8_step(text.p + i, text.n - i, &code);
-        size_t taken = step > 0 ? (size_t)step : 1;
-        bool plain = step > 0 && !utf8_is_control(code);
+    while (text.n > 0) {
+        int32_t code;
+        struct slice character = utf8_take(&text, &code);
 
-        if (n + (plain ? taken : 1) >= max)
+        if (utf8_is_control(code))
+            character = slice_str(code == '\t' ? " " : "?");
+        if (n + character.n >= max)
             break;
-        if (plain) {
-            memcpy(out + n, text.p + i, taken);
-            n += taken;
-        } else {
-            out[n++] = text.p[i] == '\t' ? ' ' : '?';
-        }
-        i += taken;
+        memcpy(out + n, character.p, character.n);
+        n += character.n;
     }
     out[n] = '\0';
     return n;

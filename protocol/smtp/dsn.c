@@ -30,17 +30,14 @@ struct writer {
 /* On one line, printable; octets above 127 only as valid UTF-8 and when the notice may hold it. */
 static void text_put(const struct writer *w, struct slice text, struct buf *out)
 {
-    for (size_t i = 0; i < text.n;) {
-        int32_t code = 0;
-        int step = utf8_step(text.p + i, text.n - i, &code);
-        bool plain = step > 0 && code >= ' ' && (code < 0x7f || (code >= 0xa0 && w->dsn->utf8));
-        size_t n = step > 0 ? (size_t)step : 1;
+    while (text.n > 0) {
+        int32_t code;
+        const struct slice character = utf8_take(&text, &code);
 
-        if (plain)
-            buf_append(out, text.p + i, n);
+        if (code >= ' ' && (code < 0x7f || (code >= 0xa0 && w->dsn->utf8)))
+            buf_append_slice(out, character);
         else
             buf_append_byte(out, code == '\t' || code == '\r' || code == '\n' ? ' ' : '?');
-        i += n;
     }
 }
 
@@ -132,9 +129,7 @@ static void reference_put(const struct writer *w)
     }
     struct slice s = slice_trim(buf_slice(&id));
     bool fine = s.n > 2 && s.n <= MESSAGE_ID_MAX && s.p[0] == '<' && slice_find(s, '>') == s.n - 1;
-    for (size_t i = 0; i < s.n; i++)
-        fine = fine && s.p[i] > ' ' && s.p[i] < 0x7f;
-    if (fine)
+    if (fine && slice_is_visible(s, ""))
         buf_printf(w->out, "In-Reply-To: %.*s\r\nReferences: %.*s\r\n", (int)s.n, (const char *)s.p, (int)s.n,
                    (const char *)s.p);
 }
@@ -148,10 +143,9 @@ static void header_put(const struct writer *w)
     buf_append_str(out, "From: Mail Delivery System ");
     address_put(w, d->from);
     buf_append_str(out, "\r\nTo: ");
-    struct buf to = {0};
+    AUTO_BUF to = {};
     idn_ascii_write(d->to, &to); /* U-labels would make the notice itself need SMTPUTF8 */
     address_put(w, buf_slice(&to));
-    buf_close(&to);
     buf_printf(out, "\r\nSubject: %s\r\nMessage-ID: <", subject_of(d));
     text_put(w, slice_str(d->message_id), out);
     buf_append_str(out, ">\r\n");
@@ -359,11 +353,9 @@ static void boundary_make(struct writer *w)
 {
     for (unsigned try = 0;; try++) {
         int n = snprintf(w->boundary, sizeof(w->boundary), "=_%u_", try);
-        for (const char *p = w->dsn->message_id; *p; p++) {
-            bool plain = (*p >= '0' && *p <= '9') || (*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z') || *p == '.';
-            if (plain && n < 69) /* RFC 2046 5.1.1: at most 70 */
+        for (const char *p = w->dsn->message_id; *p; p++)
+            if ((ascii_is_alnum(*p) || *p == '.') && n < 69)
                 w->boundary[n++] = *p;
-        }
         w->boundary[n] = '\0';
         if (w->dsn->original.n == 0 || !memmem(w->dsn->original.p, w->dsn->original.n, w->boundary, (size_t)n))
             return;

@@ -98,8 +98,7 @@ static bool has_one_address(struct slice header)
     for (size_t at = 0; header_next(header, &at, &field);) {
         const bool is_from = slice_ieq(field.name, SLICE_LITERAL("From"));
         fields += is_from;
-        for (size_t i = 0; is_from && i < field.value.n; i++)
-            n += field.value.p[i] == '@';
+        n += is_from ? slice_count(field.value, '@') : 0;
     }
     return fields == 1 && n == 1;
 }

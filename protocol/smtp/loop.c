@@ -13,8 +13,7 @@ static uint64_t mark_of(uint64_t cluster, struct slice alias)
     AUTO_BUF text = {};
 
     buf_put_u64(&text, cluster);
-    for (size_t i = 0; i < alias.n; i++)
-        buf_append_byte(&text, alias.p[i] >= 'A' && alias.p[i] <= 'Z' ? alias.p[i] | 0x20 : alias.p[i]);
+    buf_commit(&text, slice_lower(buf_reserve(&text, alias.n), alias).n);
     struct body_hash hash = body_hash_of(buf_slice(&text));
     return get_be64(hash.b);
 }

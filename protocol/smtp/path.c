@@ -27,14 +27,11 @@ static bool is_dot_string(struct slice s)
 static bool literal_valid(struct slice s)
 {
     char text[INET6_ADDRSTRLEN];
-    struct slice prefix = SLICE_LITERAL("IPv6:");
-    bool six = slice_istarts(s, prefix);
-    struct slice address = six ? slice_from(s, prefix.n) : s;
+    bool six = slice_iskip(&s, "IPv6:");
     unsigned char raw[16];
 
-    if (!slice_copy(text, sizeof(text), address))
-        return false;
-    return strlen(text) == address.n && inet_pton(six ? AF_INET6 : AF_INET, text, raw) == 1;
+    return slice_copy(text, sizeof(text), s) && strlen(text) == s.n &&
+           inet_pton(six ? AF_INET6 : AF_INET, text, raw) == 1;
 }
 
 /* Domain / address-literal, as after "@". utf8: U-labels are fine. */

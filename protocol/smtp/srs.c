@@ -84,8 +84,7 @@ enum srs srs_read(struct slice address, struct slice domain, struct slice secret
     struct slice left = slice_from(local, 5), rest = slice_from(left, HASH + 1);
     if (local.n > SRS_LOCAL_MAX || slice_find(left, '=') != HASH || rest.n == 0)
         return SRS_WRONG;
-    for (unsigned i = 0; i < HASH; i++)
-        given[i] = (char)tolower(left.p[i]);
+    slice_lower(given, slice_first(left, HASH));
     hash_make(rest, secret, hash);
     struct slice day = slice_first(rest, slice_find(rest, '=')), sender = slice_from(rest, day.n + 1);
     struct slice from = slice_first(sender, slice_find(sender, '='));

@@ -34,20 +34,13 @@ unsigned tls_report_uris(const char *texts, unsigned n, struct slice uris_r[TLS_
 bool tls_report_mailbox(struct slice uri, struct buf *out)
 {
     size_t before = buf_len(out);
-    unsigned ats = 0;
-    if (!slice_istarts(uri, SLICE_LITERAL("mailto:")))
+    if (!slice_iskip(&uri, "mailto:"))
         return false;
-    uri = slice_from(uri, strlen("mailto:"));
-    uri = slice_first(uri, slice_find(uri, '?'));
-    bool good = percent_decode_append(uri, out);
+    bool good = percent_decode_append(split_next(&uri, '?'), out);
     struct slice address = slice_from(buf_slice(out), before);
-    for (size_t i = 0; i < address.n && good; i++) {
-        uint8_t c = address.p[i];
-        ats += c == '@';
-        good = c > ' ' && c < 0x7f && !strchr(",<>\"\\()", c);
-    }
     size_t at = slice_find(address, '@');
-    if (good && ats == 1 && at > 0 && at + 1 < address.n && address.n <= 254)
+    if (good && slice_is_visible(address, ",<>\"\\()") && slice_count(address, '@') == 1 && at > 0 &&
+        at + 1 < address.n && address.n <= 254)
         return true;
     buf_truncate(out, before);
     return false;

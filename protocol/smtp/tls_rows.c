@@ -1,4 +1,5 @@
 #include "base/split.h"
+#include "base/trim.h"
 #include "protocol/smtp/tls_report.h"
 
 #include "base/err.h"
@@ -55,15 +56,9 @@ void tls_row_end(struct buf *out, uint64_t sessions)
 
 static bool row_read(struct slice line, struct tls_row *r)
 {
-    size_t last = line.n;
-    unsigned tabs = 0;
-    for (size_t i = 0; i < line.n; i++)
-        if (line.p[i] == '\t') {
-            tabs++;
-            last = i;
-        }
-    r->text = slice_first(line, last);
-    return tabs == COLUMNS && last > 0 && slice_u64(slice_from(line, last + 1), INT64_MAX, &r->sessions) == 0;
+    const size_t count_at = last_part_start(line, '\t');
+    r->text = slice_first(line, count_at - 1);
+    return slice_count(line, '\t') == COLUMNS && slice_u64(slice_from(line, count_at), INT64_MAX, &r->sessions) == 0;
 }
 
 static int by_text(const void *a, const void *b)
@@ -73,14 +68,10 @@ static int by_text(const void *a, const void *b)
 
 void tls_rows_read(struct slice text, struct tls_rows *r)
 {
-    size_t lines = 1, n = 0;
-    for (size_t i = 0; i < text.n; i++)
-        lines += text.p[i] == '\n';
+    size_t lines = 1 + slice_count(text, '\n'), n = 0;
     *r = (struct tls_rows){.row = mem_alloc(lines * sizeof *r->row)};
-    while (text.n) {
-        struct slice line = split_next(&text, '\n');
-        n += row_read(line, &r->row[n]);
-    }
+    while (text.n)
+        n += row_read(split_next(&text, '\n'), &r->row[n]);
     if (n)
         qsort(r->row, n, sizeof *r->row, by_text);
     for (size_t i = 0; i < n; i++)

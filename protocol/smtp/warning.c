@@ -1,7 +1,9 @@
 #include "protocol/smtp/warning.h"
 
 #include "base/base64.h"
+#include "base/split.h"
 #include "base/utf8.h"
+#include "protocol/mime/line_scan.h"
 #include "protocol/smtp/trace.h"
 
 enum {
@@ -91,11 +93,6 @@ static bool text_fill(struct slice text, const struct quota_info *q, struct slic
 
 /* ---- the message ---- */
 
-static size_t line_length(struct slice text)
-{
-    return slice_find(text, '\n');
-}
-
 static struct slice line_trim(struct slice line)
 {
     return line.n > 0 && line.p[line.n - 1] == '\r' ? slice_first(line, line.n - 1) : line;
@@ -103,17 +100,16 @@ static struct slice line_trim(struct slice line)
 
 int warning_text_check(struct slice text, struct err_detail *e)
 {
-    struct buf out = {0};
+    AUTO_BUF out = {};
     struct quota_info q = {0};
     int32_t code;
-    bool right = text.n <= TEXT_MAX && text_fill(text, &q, SLICE_LITERAL(""), &out) && line_length(text) <= SUBJECT_MAX;
-    buf_close(&out);
-    for (struct slice rest = text; right && rest.n; rest = slice_from(rest, line_length(rest) + 1))
-        right = line_length(rest) <= LINE_MAX;
+    bool right =
+        text.n <= TEXT_MAX && text_fill(text, &q, SLICE_LITERAL(""), &out) && slice_find(text, '\n') <= SUBJECT_MAX;
+    for (struct slice rest = text; right && rest.n;)
+        right = split_next(&rest, '\n').n <= LINE_MAX;
     while (right && text.n) {
-        int n = utf8_step(text.p, text.n, &code);
-        right = n > 0 && (code >= ' ' || code == '\n' || code == '\r' || code == '\t');
-        text = slice_from(text, n > 0 ? (size_t)n : 1);
+        utf8_take(&text, &code);
+        right = code >= ' ' || code == '\n' || code == '\r' || code == '\t';
     }
     return right ? 0
                  : err_set(e, ERR_INVALID,
@@ -125,9 +121,7 @@ int warning_text_check(struct slice text, struct err_detail *e)
 /* RFC 2047: words with whole characters. */
 static void subject_write(struct slice text, struct buf *out)
 {
-    bool ascii = true;
-    for (size_t i = 0; i < text.n; i++)
-        ascii = ascii && text.p[i] < 0x80;
+    const bool ascii = !line_scan_has_8bit(text);
     buf_append_str(out, "Subject:");
     if (ascii) {
         buf_append_byte(out, ' ');
@@ -148,17 +142,15 @@ static void subject_write(struct slice text, struct buf *out)
 
 void warning_message_write(struct slice address, const char *host, int64_t now_ms, struct slice text, struct buf *out)
 {
-    struct slice rest = text, line = slice_first(rest, line_length(rest));
     smtp_date_field_write(now_ms, out);
     smtp_message_id_write(now_ms, host, out);
     buf_printf(out, "From: Mail server <mailer-daemon@%s>\r\nTo: <%.*s>\r\n", host, (int)address.n,
                (const char *)address.p);
-    subject_write(line_trim(line), out);
+    subject_write(line_trim(split_next(&text, '\n')), out);
     buf_append_str(out, "Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
                         "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n");
-    while ((rest = slice_from(rest, line.n + 1)).n) {
-        line = slice_first(rest, line_length(rest));
-        buf_append_slice(out, line_trim(line));
+    while (text.n) {
+        buf_append_slice(out, line_trim(split_next(&text, '\n')));
         buf_append_str(out, "\r\n");
     }
 }

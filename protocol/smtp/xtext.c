@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/split.h"
 #include "base/utf8.h"
 
 #include <utf8proc.h>
@@ -12,8 +13,8 @@ int smtp_notify_parse(struct slice value, uint32_t *notify_r)
 {
     uint32_t notify = 0;
 
-    for (;;) {
-        struct slice word = slice_first(value, slice_find(value, ','));
+    while (value.n > 0) {
+        const struct slice word = split_next(&value, ',');
         uint32_t bit = 0;
         for (uint32_t i = 0; i < 4; i++)
             if (slice_ieq(word, slice_str(notify_names[i])))
@@ -21,9 +22,6 @@ int smtp_notify_parse(struct slice value, uint32_t *notify_r)
         if (bit == 0 && word.n > 0)
             return ERR_INVALID;
         notify |= bit;
-        if (word.n == value.n)
-            break;
-        value = slice_from(value, word.n + 1);
     }
     if (notify == 0 || ((notify & SMTP_NOTIFY_NEVER) && notify != SMTP_NOTIFY_NEVER))
         return ERR_INVALID;
@@ -169,14 +167,13 @@ static void utf8_encode(struct slice in, bool raw, struct buf *out)
 {
     int32_t code = 0;
 
-    for (size_t i = 0; i < in.n;) {
-        int n = utf8_step(in.p + i, in.n - i, &code);
-        ENSURE(n > 0); /* the caller looked */
+    while (in.n > 0) {
+        const struct slice character = utf8_take(&in, &code);
+        ENSURE(code >= 0); /* the caller looked */
         if (code < 0x80 ? is_qchar((uint8_t)code) : raw)
-            buf_append(out, in.p + i, (size_t)n);
+            buf_append_slice(out, character);
         else
             buf_printf(out, "\\x{%02X}", (unsigned)code);
-        i += (size_t)n;
     }
 }
 

@@ -3,6 +3,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/hash.h"
+#include "base/split.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -156,12 +157,11 @@ int certificates_eab_parse(struct slice text, struct certificates_eab *b, struct
     bool valid = true;
     *b = (struct certificates_eab){0};
     for (struct slice word; valid && (word = word_take(&text)).n > 0;) {
-        size_t equals = slice_find(word, '=');
-        struct slice key = slice_first(word, equals), value = slice_from(word, equals + 1);
+        const struct slice key = split_next(&word, '=');
         if (slice_eq(key, SLICE_LITERAL("password")))
-            b->password = value;
+            b->password = word;
         else
-            valid = slice_eq(key, SLICE_LITERAL("id")) && text_take(value, "\"\\", b->id, sizeof b->id);
+            valid = slice_eq(key, SLICE_LITERAL("id")) && text_take(word, "\"\\", b->id, sizeof b->id);
     }
     if (valid && b->id[0] && eab_password_is_valid(b->password))
         return 0;
@@ -202,15 +202,12 @@ int certificates_proof(struct store *s, struct slice token, struct buf *out)
 {
     struct certificates_account a;
     AUTO_VIEW v = nullptr;
-    if (!certificates_is_token(token) || store_view_open(s, &v))
+    if (!certificates_is_token(token) || store_view_open(s, &v) || !certificates_account_get(v, &a))
         return ERR_NOTFOUND;
-    bool there = certificates_account_get(v, &a);
-    if (there) {
-        buf_append_slice(out, token);
-        buf_append_byte(out, '.');
-        buf_append_slice(out, a.thumbprint);
-    }
-    return there ? 0 : ERR_NOTFOUND;
+    buf_append_slice(out, token);
+    buf_append_byte(out, '.');
+    buf_append_slice(out, a.thumbprint);
+    return 0;
 }
 
 /* ---- a name's own ---- */
