@@ -203,10 +203,9 @@ static void missing_fields_write(struct planner *p)
 
 static bool type_parse(struct planner *p, struct slice text, struct mime_value *type_r)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
     mime_line_write(text, SIZE_MAX, &line);
     mime_value_parse(arena_copy(&p->arena, buf_slice(&line)), &p->arena, type_r);
-    buf_close(&line);
     size_t slash = slice_find(type_r->token, '/');
     bool is_valid = !type_r->truncated && is_token(slice_first(type_r->token, slash)) &&
                     is_token(slice_from(type_r->token, slash + 1));

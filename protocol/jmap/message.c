@@ -67,17 +67,8 @@ static bool addresses_read(struct reader *r, json_t *list)
 {
     uint64_t n = mime_read_number(r);
     for (uint64_t i = 0; i < n && !r->failed; i++) {
-        uint8_t bits = read_u8(r);
-        struct mime_address a = {0};
-        if (bits & MIME_ADDRESS_NAME)
-            a.name = mime_read_string(r);
-        if (bits & MIME_ADDRESS_ROUTE)
-            a.route = mime_read_string(r);
-        if ((bits & MIME_ADDRESS_KIND) != MIME_ADDRESS_MAILBOX)
-            continue;
-        a.mailbox = mime_read_string(r);
-        a.host = mime_read_string(r);
-        if (list)
+        const struct mime_address a = mime_read_address(r);
+        if (list && a.kind == MIME_ADDRESS_MAILBOX)
             json_array_append_new(list, jmap_address_json(&a));
     }
     return n > 0;

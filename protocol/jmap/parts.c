@@ -25,22 +25,12 @@ static bool has_disposition(const struct jmap_part *p, const char *disposition)
 
 /* ---- names ---- */
 
-static struct slice param_find(struct slice params, const char *name)
-{
-    for (struct reader r = {.in = params}; r.in.n > 0 && !r.failed;) {
-        struct slice key = mime_read_string(&r), value = mime_read_string(&r);
-        if (slice_eq(key, slice_str(name)))
-            return value;
-    }
-    return slice_make(NULL, 0);
-}
-
 static bool name_find(struct slice params, const char *extended, const char *plain, struct buf *out)
 {
-    struct slice value = param_find(params, extended);
+    struct slice value = mime_params_find(params, extended);
     void (*decode)(struct slice, struct buf *) = value.n ? mime_param_decode : text_decode_words;
     if (value.n == 0)
-        value = param_find(params, plain);
+        value = mime_params_find(params, plain);
     if (value.n > 0 && out)
         decode(value, out);
     return value.n > 0;

@@ -251,8 +251,7 @@ static void angle_read(struct address_parser *p)
     }
     space_skip(p);
     p->unclear |= peek(p) != '>';
-    while (p->at < p->in.n && p->in.p[p->at] != '>' && p->in.p[p->at] != ',')
-        p->at++;
+    p->at = find_any(p, ">,");
     if (peek(p) == '>')
         p->at++;
 }
@@ -350,8 +349,7 @@ static void address_read(struct address_parser *p)
     mailbox_emit(p);
     p->unclear |= p->at < p->in.n && peek(p) != ',' && peek(p) != ';';
     /* Junk up to the next separator; a group's ':' cannot come here. */
-    while (p->at < p->in.n && peek(p) != ',' && peek(p) != ';')
-        p->at++;
+    p->at = find_any(p, ",;");
 }
 
 static bool list_read(struct slice value, bool repair, bool (*each)(void *arg, const struct mime_address *a), void *arg)

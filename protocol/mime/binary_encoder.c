@@ -87,9 +87,7 @@ static void base64_feed(struct mime_binary_encoder *e, struct slice in, bool end
     while (in.n > 0) {
         if (buf_len(&e->held) == LINE_BYTES)
             line_write(e, out);
-        struct slice piece = slice_first(in, LINE_BYTES - buf_len(&e->held));
-        buf_append_slice(&e->held, piece);
-        in = slice_from(in, piece.n);
+        buf_append_slice(&e->held, slice_take(&in, LINE_BYTES - buf_len(&e->held)));
     }
     if (!ends)
         return;

@@ -478,11 +478,8 @@ struct mime_binary_scanner *mime_binary_scanner_new_outbound(bool seven_bit, enu
 
 void mime_binary_scanner_feed(struct mime_binary_scanner *s, struct slice in)
 {
-    while (in.n > 0) {
-        struct slice piece = slice_first(in, slice_find(in, '\n') + 1);
-        piece_read(s, piece);
-        in = slice_from(in, piece.n);
-    }
+    while (in.n > 0)
+        piece_read(s, slice_take(&in, slice_find(in, '\n') + 1));
 }
 
 const struct mime_binary_plan *mime_binary_scanner_end(struct mime_binary_scanner *s)

@@ -97,11 +97,8 @@ static void parts_close(struct mime_summary *s, unsigned depth, uint64_t end, ui
 static uint32_t node_add(struct mime_summary *s)
 {
     struct mime_builder *b = &s->b;
-    uint32_t at = b->n++;
-    if (b->n > b->cap) {
-        b->cap = b->cap ? b->cap * 2 : 4;
-        b->nodes = mem_realloc(b->nodes, b->cap * sizeof(*b->nodes));
-    }
+    ARRAY_GROW(b->nodes, b->n, b->cap, 4);
+    const uint32_t at = b->n++;
     struct mime_node *n = &b->nodes[at];
     *n = (struct mime_node){0};
     n->depth = s->depth + 1;

@@ -68,12 +68,11 @@ static void line_fold(struct slice text, struct buf *out)
 static void field_fold(struct slice field, struct buf *out)
 {
     while (field.n > 0) {
-        struct slice line = slice_first(field, slice_find(field, '\n') + 1), text = line;
+        struct slice line = slice_take(&field, slice_find(field, '\n') + 1), text = line;
         text.n -= text.p[text.n - 1] == '\n';
         text.n -= text.n > 0 && text.p[text.n - 1] == '\r';
         line_fold(text, out);
         buf_append_slice(out, slice_from(line, text.n));
-        field = slice_from(field, line.n);
     }
 }
 

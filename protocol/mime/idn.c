@@ -109,8 +109,7 @@ bool idn_needs_utf8(struct slice address)
 
 bool idn_is_same(struct slice a, struct slice b)
 {
-    AUTO_BUF x = {};
-    AUTO_BUF y = {};
+    AUTO_BUF x = {}, y = {};
 
     if (idn_is_ascii(a) && idn_is_ascii(b))
         return slice_ieq(a, b);
@@ -165,12 +164,8 @@ static bool is_address_field(struct slice name)
 static void domains_write(struct slice line, struct buf *out)
 {
     while (line.n > 0) {
-        size_t at = slice_find(line, '@') + 1;
-        buf_append_slice(out, slice_first(line, at));
-        line = slice_from(line, at);
-        size_t n = domain_length(line);
-        domain_write(slice_first(line, n), out);
-        line = slice_from(line, n);
+        buf_append_slice(out, slice_take(&line, slice_find(line, '@') + 1));
+        domain_write(slice_take(&line, domain_length(line)), out);
     }
 }
 

@@ -5,35 +5,19 @@
 #include "protocol/mime/text.h"
 
 /* The first address of a list, as ENVELOPE has it: a group's name stands for the mailbox. */
-struct first_address {
-    struct slice name, mailbox, host;
-};
-
-static void list_read(struct reader *r, struct first_address *first_r)
+static struct mime_address list_read(struct reader *r)
 {
-    *first_r = (struct first_address){0};
-    uint64_t n = mime_read_number(r);
-    for (uint64_t i = 0; i < n && !r->failed; i++) {
-        struct first_address a = {0};
-        uint8_t bits = read_u8(r);
-        if (bits & MIME_ADDRESS_NAME)
-            a.name = mime_read_string(r);
-        if (bits & MIME_ADDRESS_ROUTE)
-            mime_read_string(r);
-        if ((bits & MIME_ADDRESS_KIND) == 0) {
-            a.mailbox = mime_read_string(r);
-            a.host = mime_read_string(r);
-        } else {
-            a.mailbox = a.name;
-            a.name = (struct slice){NULL, 0};
-        }
+    struct mime_address first = {};
+    for (uint64_t i = 0, n = mime_read_number(r); i < n && !r->failed; i++) {
+        const struct mime_address a = mime_read_address(r);
         if (i == 0)
-            *first_r = a;
+            first = a.kind == MIME_ADDRESS_MAILBOX ? a : (struct mime_address){.mailbox = a.name};
     }
+    return first;
 }
 
 /* RFC 5957 3 */
-static void display_text(const struct first_address *a, struct buf *out)
+static void display_text(const struct mime_address *a, struct buf *out)
 {
     text_decode_words(a->name, out);
     if (buf_len(out) > 0)
@@ -49,9 +33,9 @@ static void address_text(struct reader *envelope, enum mime_order by, struct buf
 {
     /* As they follow each other: from sender reply-to to cc. */
     unsigned place = by == MIME_ORDER_FROM || by == MIME_ORDER_DISPLAY_FROM ? 1 : by == MIME_ORDER_CC ? 5 : 4;
-    struct first_address a = {0};
+    struct mime_address a = {0};
     for (unsigned i = 0; i < place; i++)
-        list_read(envelope, &a);
+        a = list_read(envelope);
     if (by == MIME_ORDER_DISPLAY_FROM || by == MIME_ORDER_DISPLAY_TO)
         display_text(&a, out);
     else

@@ -171,8 +171,7 @@ static struct mime_param sections_join(struct value_parser *p, struct slice name
         else
             buf_append_slice(&value, parts[i]->value);
     }
-    struct mime_param param = {arena_copy(p->arena, buf_slice(&key)), arena_copy(p->arena, buf_slice(&value))};
-    return param;
+    return (struct mime_param){arena_copy(p->arena, buf_slice(&key)), arena_copy(p->arena, buf_slice(&value))};
 }
 
 static struct mime_param plain_param(struct value_parser *p, const struct section *s)

@@ -36,9 +36,8 @@ static struct slice name_take(struct pick *p, struct slice line, struct buf *out
 void pick_feed(struct pick *p, struct slice in, struct buf *out)
 {
     while (in.n > 0 && p->state != PICK_ENDED) {
-        struct slice line = slice_first(in, slice_find(in, '\n') + 1);
+        struct slice line = slice_take(&in, slice_find(in, '\n') + 1);
         bool ends = line.p[line.n - 1] == '\n';
-        in = slice_from(in, line.n);
         if (p->state == PICK_LINE)
             p->state = line.p[0] == ' ' || line.p[0] == '\t' ? PICK_REST : PICK_NAME;
         if (p->state == PICK_NAME)

@@ -2,17 +2,6 @@
 
 enum { META_WITHIN = 1024 }; /* octets at the beginning of HTML, as browsers have it */
 
-static bool param_is(const struct mime_record *part, struct slice wanted, struct slice is)
-{
-    struct reader r = {.in = part->params};
-    for (uint64_t i = 0; i < part->param_n && !r.failed; i++) {
-        struct slice name = mime_read_string(&r), value = mime_read_string(&r);
-        if (slice_eq(name, wanted))
-            return slice_ieq(value, is);
-    }
-    return false;
-}
-
 /* Unknown ones are read as UTF-8: at least their ASCII is found. */
 static void charset_choose(struct readable *r, struct slice name)
 {
@@ -26,8 +15,8 @@ static void charset_choose(struct readable *r, struct slice name)
 void readable_init(struct readable *r, const struct mime_record *part)
 {
     *r = (struct readable){.is_html = slice_eq(part->subtype, SLICE_LITERAL("html")),
-                           .is_flowed = param_is(part, SLICE_LITERAL("format"), SLICE_LITERAL("flowed")),
-                           .flowed.deletes = param_is(part, SLICE_LITERAL("delsp"), SLICE_LITERAL("yes"))};
+                           .is_flowed = slice_ieq(mime_params_find(part->params, "format"), SLICE_LITERAL("flowed")),
+                           .flowed.deletes = slice_ieq(mime_params_find(part->params, "delsp"), SLICE_LITERAL("yes"))};
     transfer_open(&r->transfer, part->encoding);
     r->unnamed = r->is_html && (part->charset.n == 0 || slice_ieq(part->charset, SLICE_LITERAL("us-ascii")));
     if (!r->unnamed)

@@ -64,6 +64,23 @@ struct slice mime_read_optional(struct reader *r)
     return n == 0 ? slice_make(NULL, 0) : read_length(r, n - 1);
 }
 
+struct mime_address mime_read_address(struct reader *r)
+{
+    const uint8_t bits = read_u8(r);
+    if (bits > MIME_ADDRESS_BITS || (bits & MIME_ADDRESS_KIND) > MIME_ADDRESS_GROUP_END)
+        r->failed = true;
+    struct mime_address a = {.kind = r->failed ? MIME_ADDRESS_MAILBOX : bits & MIME_ADDRESS_KIND};
+    if (bits & MIME_ADDRESS_NAME)
+        a.name = mime_read_string(r);
+    if (bits & MIME_ADDRESS_ROUTE)
+        a.route = mime_read_string(r);
+    if (a.kind == MIME_ADDRESS_MAILBOX) {
+        a.mailbox = mime_read_string(r);
+        a.host = mime_read_string(r);
+    }
+    return a;
+}
+
 /* ---- a part ---- */
 
 static struct slice read_strings(struct reader *r, uint64_t n)
@@ -93,15 +110,14 @@ static uint64_t read_offset(struct reader *r)
     return r->failed ? 0 : v;
 }
 
-static struct slice charset_of(struct slice params, uint64_t n)
+struct slice mime_params_find(struct slice params, const char *name)
 {
-    struct reader r = {.in = params};
-    for (uint64_t i = 0; i < n; i++) {
-        struct slice name = mime_read_string(&r), value = mime_read_string(&r);
-        if (slice_eq(name, SLICE_LITERAL("charset")))
+    for (struct reader r = {.in = params}; r.in.n > 0 && !r.failed;) {
+        const struct slice key = mime_read_string(&r), value = mime_read_string(&r);
+        if (slice_eq(key, slice_str(name)))
             return value;
     }
-    return slice_make("", 0);
+    return slice_make(NULL, 0);
 }
 
 static void read_extra(struct reader *r, struct mime_record *p)
@@ -148,7 +164,9 @@ void mime_record_read(struct reader *r, uint64_t parent_at, struct mime_record *
     p->subtype = mime_read_string(r);
     p->encoding = mime_read_string(r);
     p->params = read_params(r, &p->param_n);
-    p->charset = charset_of(p->params, p->param_n);
+    p->charset = mime_params_find(p->params, "charset");
+    if (!p->charset.p)
+        p->charset = SLICE_LITERAL("");
     if (bits & MIME_PART_NAMED) {
         p->id = mime_read_optional(r);
         p->description = mime_read_optional(r);
@@ -197,31 +215,14 @@ struct slice mime_summary_threads(struct slice summary)
 
 /* ---- check ---- */
 
-static void check_addresses(struct reader *r)
-{
-    uint64_t n = mime_read_number(r);
-    for (uint64_t i = 0; i < n && !r->failed; i++) {
-        uint8_t bits = read_u8(r);
-        if (bits > MIME_ADDRESS_BITS || (bits & MIME_ADDRESS_KIND) > 2)
-            r->failed = true;
-        if (bits & MIME_ADDRESS_NAME)
-            mime_read_string(r);
-        if (bits & MIME_ADDRESS_ROUTE)
-            mime_read_string(r);
-        if ((bits & MIME_ADDRESS_KIND) == 0) {
-            mime_read_string(r);
-            mime_read_string(r);
-        }
-    }
-}
-
 static bool envelope_fits(struct slice envelope)
 {
     struct reader r = {.in = envelope};
     mime_read_optional(&r);
     mime_read_optional(&r);
     for (int i = 0; i < 6; i++)
-        check_addresses(&r);
+        for (uint64_t n = mime_read_number(&r); n > 0 && !r.failed; n--)
+            mime_read_address(&r);
     mime_read_optional(&r);
     mime_read_optional(&r);
     return !r.failed && r.in.n == 0;

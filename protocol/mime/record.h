@@ -17,6 +17,7 @@
 #ifndef MIME_RECORD_H
 #define MIME_RECORD_H
 
+#include "protocol/mime/address.h"
 #include "protocol/mime/summary.h"
 
 enum { MIME_VERSION = 2, MIME_VERSION_VERDICT = 3 };
@@ -51,6 +52,9 @@ void mime_put_optional(struct buf *b, struct slice s); /* p == NULL: none */
 uint64_t mime_read_number(struct reader *r);
 struct slice mime_read_string(struct reader *r);
 struct slice mime_read_optional(struct reader *r);
+struct mime_address mime_read_address(struct reader *r); /* absent members have p == NULL */
+/* The value of the first parameter of that name, or p == NULL. */
+struct slice mime_params_find(struct slice params, const char *name);
 /* The next part without its children, which follow in r. parent_at: the parent's body_at. */
 void mime_record_read(struct reader *r, uint64_t parent_at, struct mime_record *record_r);
 /* Behind the children of record, and theirs. */

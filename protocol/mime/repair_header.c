@@ -40,7 +40,7 @@ static bool is_bcc(struct slice line)
 static void moved_scan(struct header_repair *h, struct slice in)
 {
     while (h->in_moved && in.n > 0) {
-        struct slice piece = slice_first(in, slice_find(in, '\n') + 1);
+        const struct slice piece = slice_take(&in, slice_find(in, '\n') + 1);
         struct slice kept = slice_first(piece, sizeof h->moved_start - h->moved_n);
         memcpy(h->moved_start + h->moved_n, kept.p, kept.n);
         h->moved_n += kept.n;
@@ -49,7 +49,6 @@ static void moved_scan(struct header_repair *h, struct slice in)
         h->in_moved = !slice_eq(start, SLICE_LITERAL("\r\n"));
         if (piece.p[piece.n - 1] == '\n')
             h->moved_n = 0;
-        in = slice_from(in, piece.n);
     }
 }
 

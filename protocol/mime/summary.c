@@ -76,51 +76,42 @@ bool mime_summary_date(struct slice summary, int64_t *ms_r, int32_t *day_r)
     return true;
 }
 
-/* One address as a person reads it: Name <mailbox@host>, or Group: ... ; */
-static void address_text(struct reader *r, bool *first, struct buf *out)
+static void addr_spec_text(const struct mime_address *a, struct buf *out)
 {
-    uint8_t bits = read_u8(r);
-    unsigned kind = bits & MIME_ADDRESS_KIND;
-    struct slice name = bits & MIME_ADDRESS_NAME ? mime_read_string(r) : slice_make(NULL, 0);
-    if (bits & MIME_ADDRESS_ROUTE)
-        mime_read_string(r);
-    if (kind == 2) {
+    buf_append_slice(out, a->mailbox);
+    buf_append_str(out, a->host.n > 0 ? "@" : "");
+    buf_append_slice(out, a->host);
+}
+
+/* One address as a person reads it: Name <mailbox@host>, or Group: ... ; */
+static void address_text(const struct mime_address *a, bool *first, struct buf *out)
+{
+    if (a->kind == MIME_ADDRESS_GROUP_END) {
         buf_append_byte(out, ';');
         return;
     }
     if (!*first)
         buf_append_str(out, ", ");
-    *first = kind == 1; /* no comma behind a group's colon */
-    text_decode_words(name, out);
-    if (kind == 1) {
+    *first = a->kind == MIME_ADDRESS_GROUP; /* no comma behind a group's colon */
+    text_decode_words(a->name, out);
+    if (a->kind == MIME_ADDRESS_GROUP) {
         buf_append_str(out, ": ");
         return;
     }
-    struct slice mailbox = mime_read_string(r), host = mime_read_string(r);
-    buf_append_str(out, name.n > 0 ? " <" : "");
-    buf_append_slice(out, mailbox);
-    buf_append_str(out, host.n > 0 ? "@" : "");
-    buf_append_slice(out, host);
-    buf_append_str(out, name.n > 0 ? ">" : "");
-}
-
-static void address_skip(struct reader *r)
-{
-    uint8_t bits = read_u8(r);
-    int strings = !!(bits & MIME_ADDRESS_NAME) + !!(bits & MIME_ADDRESS_ROUTE) + (bits & MIME_ADDRESS_KIND ? 0 : 2);
-    while (strings-- > 0)
-        mime_read_string(r);
+    buf_append_str(out, a->name.n > 0 ? " <" : "");
+    addr_spec_text(a, out);
+    buf_append_str(out, a->name.n > 0 ? ">" : "");
 }
 
 static bool addresses_text(struct reader *r, bool wanted, struct buf *out)
 {
     uint64_t n = mime_read_number(r);
     bool first = true;
-    for (uint64_t i = 0; i < n && !r->failed; i++)
+    for (uint64_t i = 0; i < n && !r->failed; i++) {
+        const struct mime_address a = mime_read_address(r);
         if (wanted)
-            address_text(r, &first, out);
-        else
-            address_skip(r);
+            address_text(&a, &first, out);
+    }
     return wanted && n > 0;
 }
 
@@ -164,18 +155,11 @@ void mime_summary_author(struct slice summary, struct buf *out)
     mime_read_optional(&r); /* Date */
     mime_read_optional(&r); /* Subject */
     for (uint64_t n = mime_read_number(&r); n > 0 && !r.failed; n--) {
-        uint8_t bits = read_u8(&r);
-        if (bits & MIME_ADDRESS_NAME)
-            mime_read_string(&r);
-        if (bits & MIME_ADDRESS_ROUTE)
-            mime_read_string(&r);
-        if (bits & MIME_ADDRESS_KIND)
-            continue;
-        buf_append_slice(out, mime_read_string(&r));
-        struct slice host = mime_read_string(&r);
-        buf_append_str(out, host.n > 0 ? "@" : "");
-        buf_append_slice(out, host);
-        return;
+        const struct mime_address a = mime_read_address(&r);
+        if (a.kind == MIME_ADDRESS_MAILBOX) {
+            addr_spec_text(&a, out);
+            return;
+        }
     }
 }
 

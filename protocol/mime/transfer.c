@@ -221,9 +221,10 @@ void transfer_close(struct transfer *t)
     buf_close(&t->blanks);
 }
 
-static void decode_whole(enum transfer_kind kind, struct slice in, struct buf *out)
+void transfer_decode(struct slice encoding, struct slice in, struct buf *out)
 {
-    struct transfer t = {.kind = kind};
+    struct transfer t;
+    transfer_open(&t, encoding);
     transfer_feed(&t, in, out);
     transfer_end(&t, out);
     transfer_close(&t);
@@ -231,10 +232,10 @@ static void decode_whole(enum transfer_kind kind, struct slice in, struct buf *o
 
 void text_decode_base64(struct slice in, struct buf *out)
 {
-    decode_whole(TRANSFER_BASE64, in, out);
+    transfer_decode(SLICE_LITERAL("base64"), in, out);
 }
 
 void text_decode_quoted_printable(struct slice in, struct buf *out)
 {
-    decode_whole(TRANSFER_QUOTED_PRINTABLE, in, out);
+    transfer_decode(SLICE_LITERAL("quoted-printable"), in, out);
 }

@@ -21,5 +21,7 @@ void transfer_feed(struct transfer *t, struct slice in, struct buf *out);
 /* The input is over: writes what is left. */
 void transfer_end(struct transfer *t, struct buf *out);
 void transfer_close(struct transfer *t);
+/* All of these, for input that is complete. */
+void transfer_decode(struct slice encoding, struct slice in, struct buf *out);
 
 #endif

@@ -132,7 +132,7 @@ static bool has_number(struct slice joined)
 
 static bool has_punctuation(struct slice typed)
 {
-    return slice_find(typed, '\'') < typed.n || slice_find(typed, '"') < typed.n || slice_find(typed, '-') < typed.n;
+    return slice_has_any(typed, "'\"-");
 }
 
 void text_key_forms(struct slice folded, enum text_rule rule, struct buf *typed, struct buf *joined)

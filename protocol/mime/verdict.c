@@ -4,8 +4,6 @@
 #include "protocol/mime/record.h"
 #include "protocol/mime/text.h"
 
-#include <ctype.h>
-
 /* ---- signers ---- */
 
 bool verdict_signer_next(const struct sender_verdict *v, size_t *at, struct slice *domain_r)
@@ -30,11 +28,9 @@ void verdict_signer_add(struct sender_verdict *v, struct slice domain)
     size_t n = strlen(v->signers);
     if (domain.n == 0 || domain.n >= VERDICT_SIGNERS_MAX - n || verdict_is_signer(v, domain))
         return;
-    for (size_t i = 0; i < domain.n; i++)
-        if (domain.p[i] <= ' ' || domain.p[i] >= 0x7f)
-            return;
-    for (size_t i = 0; i < domain.n; i++)
-        v->signers[n++] = (char)tolower(domain.p[i]);
+    if (!slice_is_visible(domain, ""))
+        return;
+    n += slice_lower(v->signers + n, domain).n;
     v->signers[n++] = ' ';
     v->signers[n] = 0;
 }

@@ -14,36 +14,22 @@ static void nstring_write(struct slice s, bool utf8, struct buf *out)
 
 /* ---- ENVELOPE ---- */
 
-static void address_tuple(struct slice name, struct slice route, struct slice mailbox, struct slice host, bool utf8,
-                          struct buf *out)
-{
-    buf_append_byte(out, '(');
-    nstring_write(name, utf8, out);
-    buf_append_byte(out, ' ');
-    nstring_write(route, utf8, out);
-    buf_append_byte(out, ' ');
-    nstring_write(mailbox, utf8, out);
-    buf_append_byte(out, ' ');
-    nstring_write(host, utf8, out);
-    buf_append_byte(out, ')');
-}
-
 /* A host of NIL says group, so something has to stand for what a bad address lacks. */
 static void address_write(struct reader *r, bool utf8, struct buf *out)
 {
-    static const struct slice nil = {NULL, 0};
-    uint8_t bits = read_u8(r);
-    struct slice name = bits & MIME_ADDRESS_NAME ? mime_read_string(r) : nil;
-    struct slice route = bits & MIME_ADDRESS_ROUTE ? mime_read_string(r) : nil;
-    if ((bits & MIME_ADDRESS_KIND) == 1) {
-        address_tuple(nil, nil, name.p ? name : slice_make("", 0), nil, utf8, out);
-    } else if ((bits & MIME_ADDRESS_KIND) == 2) {
-        address_tuple(nil, nil, nil, nil, utf8, out);
-    } else {
-        struct slice mailbox = mime_read_string(r), host = mime_read_string(r);
-        address_tuple(name, route, mailbox.n ? mailbox : SLICE_LITERAL("MISSING_MAILBOX"),
-                      host.n ? host : SLICE_LITERAL("MISSING_DOMAIN"), utf8, out);
+    struct mime_address a = mime_read_address(r);
+    if (a.kind == MIME_ADDRESS_MAILBOX) {
+        a.mailbox = a.mailbox.n ? a.mailbox : SLICE_LITERAL("MISSING_MAILBOX");
+        a.host = a.host.n ? a.host : SLICE_LITERAL("MISSING_DOMAIN");
+    } else if (a.kind == MIME_ADDRESS_GROUP) {
+        a = (struct mime_address){.mailbox = a.name.p ? a.name : SLICE_LITERAL("")};
     }
+    const struct slice members[] = {a.name, a.route, a.mailbox, a.host};
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+        buf_append_byte(out, i == 0 ? '(' : ' ');
+        nstring_write(members[i], utf8, out);
+    }
+    buf_append_byte(out, ')');
 }
 
 static void addresses_write(struct reader *r, bool utf8, struct buf *out)

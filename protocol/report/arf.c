@@ -34,11 +34,7 @@ bool arf_parts_find(struct slice summary, struct arf_parts *parts_r)
 
 static void fields_decode(const struct mime_record *part, struct slice encoded, struct buf *out)
 {
-    struct transfer decoder;
-    transfer_open(&decoder, part->encoding);
-    transfer_feed(&decoder, encoded, out);
-    transfer_end(&decoder, out);
-    transfer_close(&decoder);
+    transfer_decode(part->encoding, encoded, out);
     buf_truncate(out, header_length(buf_slice(out)));
 }
 

@@ -105,12 +105,8 @@ unsigned report_parts_find(struct slice summary, const char *domain, bool announ
 int report_part_read(struct slice message, const struct report_part *part, struct report *report_r,
                      struct err_detail *e)
 {
-    struct transfer decoder;
     AUTO_BUF file = {};
-    transfer_open(&decoder, part->encoding);
-    transfer_feed(&decoder, slice_first(slice_from(message, part->at), part->n), &file);
-    transfer_end(&decoder, &file);
-    transfer_close(&decoder);
+    transfer_decode(part->encoding, slice_first(slice_from(message, part->at), part->n), &file);
     return report_read(buf_slice(&file), report_r, e);
 }
 

@@ -402,7 +402,6 @@ static bool script_parse(struct sieve_compiler *c)
 
 int sieve_compile(struct slice source, struct sieve_script **script_r, struct sieve_error *error_r)
 {
-    const struct slice byte_order_mark = SLICE_LITERAL("\xef\xbb\xbf");
     struct sieve_compiler c = {.lexer = {.rest = source, .at = {1, 1}}, .error = error_r};
     *script_r = NULL;
     *error_r = (struct sieve_error){0};
@@ -410,8 +409,7 @@ int sieve_compile(struct slice source, struct sieve_script **script_r, struct si
         sieve_compile_fail(&c, (struct sieve_position){0}, "the script is larger than %d bytes", SIEVE_SCRIPT_SIZE_MAX);
         return ERR_TOOBIG;
     }
-    if (slice_istarts(source, byte_order_mark))
-        c.lexer.rest = slice_from(source, byte_order_mark.n);
+    (void)slice_iskip(&c.lexer.rest, "\xef\xbb\xbf"); /* a byte order mark */
     c.script = mem_zalloc(sizeof *c.script);
     atomic_init(&c.script->refs, 1);
     c.script->checksum = checksum64(source);

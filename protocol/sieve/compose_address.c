@@ -1,6 +1,7 @@
 #include "protocol/sieve/compose_address.h"
 
 #include "base/percent.h"
+#include "base/split.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/mime/address.h"
@@ -78,19 +79,12 @@ struct mailto_parser {
     bool has_reply_to;
 };
 
-static bool is_qchar(uint8_t c)
-{
-    return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c && strchr("-._~!$'()*+,;:@=", c));
-}
-
 static int component_decode(struct mailto_parser *p, struct slice in, struct slice *text_r)
 {
     uint8_t *out = arena_alloc(p->arena, in.n);
-    size_t valid = 0;
+    const size_t valid = slice_span_alnum(in, "%-._~!$'()*+,;:@=");
 
     *text_r = slice_make(out, 0);
-    while (valid < in.n && (in.p[valid] == '%' || is_qchar(in.p[valid])))
-        valid++;
     if (!percent_decode(slice_first(in, valid), out, &text_r->n) || slice_find(*text_r, 0) < text_r->n)
         return err_set(p->error, ERR_INVALID, "the mailto URI has an invalid %% escape");
     if (valid < in.n)
@@ -183,9 +177,8 @@ static int fields_parse(struct mailto_parser *p, struct slice query)
     int status = 0;
 
     while (query.n > 0 && !status) {
-        struct slice field = slice_first(query, slice_find(query, '&')), name, value;
+        struct slice field = split_next(&query, '&'), name, value;
         size_t equals = slice_find(field, '=');
-        query = slice_from(query, field.n + 1);
         status = component_decode(p, slice_first(field, equals), &name);
         if (!status)
             status = component_decode(p, slice_from(field, equals + 1), &value);

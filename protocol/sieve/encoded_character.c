@@ -7,18 +7,12 @@
 
 enum { CODE_POINT_MAX = 0x10ffff };
 
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
 /* Decodes the numbers after "${hex:" or "${unicode:". Returns the length up to and including "}", or 0. */
 static size_t sequence_decode(struct slice in, bool unicode, struct buf *out, bool *invalid_r)
 {
     size_t at = 0;
     for (bool first = true;; first = false) {
-        while (at < in.n && is_blank(in.p[at]))
-            at++;
+        at += slice_span(slice_from(in, at), " \t\r\n");
         if (at < in.n && in.p[at] == '}')
             return first ? 0 : at + 1;
         size_t from = at;
