@@ -37,13 +37,10 @@ static int walk(int dir, const char *path, unsigned links)
         char level[NAME_MAX + 1];
         size_t n = strcspn(path, "/");
         int next = -1;
-        if (n <= NAME_MAX) {
-            memcpy(level, path, n);
-            level[n] = '\0';
+        if (slice_copy(level, sizeof level, slice_make(path, n)))
             next = level_open(fd, level, links);
-        } else {
+        else
             errno = ENAMETOOLONG;
-        }
         int error = errno;
         close(fd);
         errno = error;
@@ -72,13 +69,11 @@ int folder_open(int dir, const char *path)
     while (fd >= 0 && *path) {
         char level[NAME_MAX + 1];
         size_t n = strcspn(path, "/");
-        if (n > NAME_MAX) {
+        if (!slice_copy(level, sizeof level, slice_make(path, n))) {
             close(fd);
             errno = ENAMETOOLONG;
             return -1;
         }
-        memcpy(level, path, n);
-        level[n] = '\0';
         path += n + (path[n] == '/');
         int next = openat(fd, level, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), error = errno;
         close(fd);

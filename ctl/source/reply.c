@@ -1,5 +1,7 @@
 #include "ctl/source/reply.h"
 
+#include "base/split.h"
+
 static void blanks_skip(struct reply *r)
 {
     r->in = slice_from(r->in, slice_span(r->in, " "));
@@ -69,11 +71,8 @@ static struct slice literal_take(struct reply *r)
 {
     r->in = slice_from(r->in, 1);
     uint64_t n = reply_number(r);
-    size_t head = slice_find(r->in, '\n');
-    r->in = slice_from(r->in, head < r->in.n ? head + 1 : r->in.n);
-    struct slice octets = slice_first(r->in, n < r->in.n ? (size_t)n : r->in.n);
-    r->in = slice_from(r->in, octets.n);
-    return octets;
+    split_next(&r->in, '\n');
+    return slice_take(&r->in, n);
 }
 
 struct slice reply_string(struct reply *r)

@@ -1,14 +1,12 @@
 #include "ctl/source/uidlist.h"
 
+#include "base/split.h"
 #include "protocol/backend.h"
 
 struct slice list_line_take(struct slice *rest)
 {
-    if (slice_istarts(*rest, SLICE_LITERAL("\xef\xbb\xbf")))
-        *rest = slice_from(*rest, 3);
-    size_t n = slice_find(*rest, '\n');
-    struct slice line = slice_first(*rest, n);
-    *rest = slice_from(*rest, n < rest->n ? n + 1 : n);
+    (void)slice_iskip(rest, "\xef\xbb\xbf");
+    const struct slice line = split_next(rest, '\n');
     return line.n && line.p[line.n - 1] == '\r' ? slice_first(line, line.n - 1) : line;
 }
 

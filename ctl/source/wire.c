@@ -1,6 +1,7 @@
 #include "ctl/source/wire.h"
 
 #include "base/inside.h"
+#include "base/trim.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -169,14 +170,10 @@ static int line_find(struct wire *w, size_t *n_r, struct err_detail *e)
 /* The length of a literal that begins behind this line, as {12} says at its end. False: none does. */
 static bool literal_begins(struct slice line, uint64_t *n_r, size_t *at_r)
 {
-    while (line.n && (line.p[line.n - 1] == '\n' || line.p[line.n - 1] == '\r'))
-        line.n--;
+    line = trim_end(line, "\r\n");
     if (line.n < 3 || line.p[line.n - 1] != '}')
         return false;
-    size_t at = line.n - 1;
-    while (at > 0 && line.p[at - 1] >= '0' && line.p[at - 1] <= '9')
-        at--;
-    *at_r = at;
+    const size_t at = *at_r = trim_end(slice_first(line, line.n - 1), ASCII_DIGITS).n;
     return at > 0 && line.p[at - 1] == '{' &&
            slice_u64(slice_make(line.p + at, line.n - 1 - at), UINT64_MAX / 2, n_r) == 0;
 }
@@ -223,7 +220,6 @@ int wire_reply(struct wire *w, uint64_t max, struct buf *reply, bool *cut_r, str
         if ((rc = literal_take(w, kept, reply, e)) != 0 || (rc = literal_take(w, literal - kept, NULL, e)) != 0)
             return rc;
     }
-    while (buf_len(reply) && (reply->base[reply->end - 1] == '\n' || reply->base[reply->end - 1] == '\r'))
-        buf_truncate(reply, buf_len(reply) - 1);
+    buf_truncate(reply, trim_end(buf_slice(reply), "\r\n").n);
     return 0;
 }

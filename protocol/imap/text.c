@@ -40,9 +40,8 @@ int imap_name_read(struct arena *a, bool utf8, struct slice in, struct slice *na
     bool shared = slice_eq(slice_first(*name_r, 7), SLICE_LITERAL("Shared/"));
     if (name_r->n == 0 || name_r->n > IMAP_NAME_MAX + (shared ? IMAP_SHARED_PREFIX_MAX : 0u))
         return ERR_INVALID;
-    for (size_t i = 0; i < name_r->n; i++)
-        if (name_r->p[i] < ' ' || name_r->p[i] == 127)
-            return ERR_INVALID;
+    if (slice_has_control(*name_r))
+        return ERR_INVALID;
     struct slice inbox = SLICE_LITERAL("INBOX");
     if (slice_ieq(*name_r, inbox))
         *name_r = inbox;

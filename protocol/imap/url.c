@@ -25,14 +25,6 @@ static struct slice next_piece(struct slice *left)
     return piece;
 }
 
-static bool value_of(struct slice piece, const char *name, struct slice *value_r)
-{
-    if (!slice_istarts(piece, slice_str(name)))
-        return false;
-    *value_r = slice_from(piece, strlen(name));
-    return true;
-}
-
 static bool number_read(struct slice text, uint32_t *n_r)
 {
     uint64_t n = 0;
@@ -43,10 +35,9 @@ static bool number_read(struct slice text, uint32_t *n_r)
 
 static bool mailbox_read(struct arena *a, struct slice piece, struct imap_url *u)
 {
-    struct slice uidvalidity, name;
-    size_t n = slice_find(piece, ';');
-    if (n < piece.n &&
-        (!value_of(slice_from(piece, n), ";UIDVALIDITY=", &uidvalidity) || !number_read(uidvalidity, &u->uidvalidity)))
+    const size_t n = slice_find(piece, ';');
+    struct slice rest = slice_from(piece, n), name;
+    if (rest.n > 0 && (!slice_iskip(&rest, ";UIDVALIDITY=") || !number_read(rest, &u->uidvalidity)))
         return false;
     piece = slice_first(piece, n);
     if (!u->absolute && slice_find(piece, ':') < piece.n) /* a scheme */
@@ -68,25 +59,26 @@ static bool partial_read(struct slice text, struct fetch_item *item)
 
 bool imap_url_read(struct arena *a, struct slice text, struct imap_url *url_r)
 {
-    struct slice value, section = {NULL, 0};
+    struct slice section = {NULL, 0};
     *url_r = (struct imap_url){.absolute = text.n > 0 && text.p[0] == '/'};
     bool named = !(text.n > 0 && text.p[0] == ';');
     if (url_r->absolute)
         text = slice_from(text, 1);
     if (named && !mailbox_read(a, next_piece(&text), url_r))
         return false;
-    if (!value_of(next_piece(&text), ";UID=", &value) || !number_read(value, &url_r->uid))
-        return false;
     struct slice piece = next_piece(&text);
-    if (value_of(piece, ";SECTION=", &value)) {
-        if (!unescape(a, value, &section))
+    if (!slice_iskip(&piece, ";UID=") || !number_read(piece, &url_r->uid))
+        return false;
+    piece = next_piece(&text);
+    if (slice_iskip(&piece, ";SECTION=")) {
+        if (!unescape(a, piece, &section))
             return false;
         piece = next_piece(&text);
     }
     if (!fetch_section_parse(a, section, &url_r->item))
         return false;
-    if (value_of(piece, ";PARTIAL=", &value)) {
-        if (!partial_read(value, &url_r->item))
+    if (slice_iskip(&piece, ";PARTIAL=")) {
+        if (!partial_read(piece, &url_r->item))
             return false;
         piece = next_piece(&text);
     }

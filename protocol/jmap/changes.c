@@ -44,9 +44,9 @@ void jmap_changes_close(struct jmap_changes *changes)
 static json_t *ids_of(json_t *ids, enum jmap_change_kind kind)
 {
     json_t *list = json_array();
-    for (void *at = json_object_iter(ids); at; at = json_object_iter_next(ids, at))
-        if (json_integer_value(json_object_iter_value(at)) == kind)
-            json_array_append_new(list, json_string(json_object_iter_key(at)));
+    JSON_EACH_MEMBER(key, value, ids)
+        if (json_integer_value(value) == kind)
+            json_array_append_new(list, json_string(key));
     return list;
 }
 

@@ -94,8 +94,8 @@ static void id_resolve(const struct jmap_call *c, json_t *id)
 static json_t *id_set_resolve(const struct jmap_call *c, json_t *set)
 {
     json_t *resolved = json_object();
-    for (void *at = json_object_iter(set); at; at = json_object_iter_next(set, at))
-        json_object_set_new(resolved, jmap_id_resolve(c, json_object_iter_key(at)), json_true());
+    JSON_EACH_MEMBER(key, value, set)
+        json_object_set_new(resolved, jmap_id_resolve(c, key), json_true());
     return resolved;
 }
 

@@ -151,10 +151,10 @@ static bool difference_take(struct jmap_query *q, const char *id)
 static json_t *removed_list(const struct difference *d)
 {
     json_t *removed = json_array(), *ids = d->changes.ids;
-    for (void *at = json_object_iter(ids); at; at = json_object_iter_next(ids, at)) {
-        json_int_t kind = json_integer_value(json_object_iter_value(at));
+    JSON_EACH_MEMBER(key, value, ids) {
+        json_int_t kind = json_integer_value(value);
         if (kind == JMAP_DESTROYED || (kind == JMAP_UPDATED && !d->query.is_immutable))
-            json_array_append_new(removed, json_string(json_object_iter_key(at)));
+            json_array_append_new(removed, json_string(key));
     }
     return removed;
 }
@@ -162,8 +162,8 @@ static json_t *removed_list(const struct difference *d)
 static void difference_respond(struct jmap_call *c, struct difference *d)
 {
     json_t *ids = d->changes.ids;
-    for (void *at = json_object_iter(ids); at; at = json_object_iter_next(ids, at))
-        d->unseen += json_integer_value(json_object_iter_value(at)) != JMAP_DESTROYED;
+    JSON_EACH_MEMBER(key, value, ids)
+        d->unseen += json_integer_value(value) != JMAP_DESTROYED;
     d->up_to = jmap_arg_string(c, "upToId");
     d->added = json_array();
     if (json_object_size(ids) || d->query.wants_total)

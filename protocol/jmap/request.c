@@ -63,8 +63,8 @@ static bool is_invocation(const json_t *v)
 
 static bool is_id_map(json_t *map)
 {
-    for (void *at = json_object_iter(map); at; at = json_object_iter_next(map, at))
-        if (!jmap_is(json_object_iter_value(at), JMAP_ID))
+    JSON_EACH_MEMBER(key, value, map)
+        if (!jmap_is(value, JMAP_ID))
             return false;
     return json_is_object(map);
 }

@@ -1,5 +1,7 @@
 #include "protocol/mime/attachments.h"
 
+#include "base/text.h"
+
 #include <stdio.h>
 
 void attachments_open(struct attachments *a, struct slice summary)
@@ -19,13 +21,9 @@ static bool is_word(struct slice s)
 /* Signatures and keys are no texts. */
 static bool is_wanted(const struct mime_record *p)
 {
-    static const char *const not [] = {"pgp-signature", "pgp-encrypted", "pgp-keys", "pkcs7-signature",
-                                       "x-pkcs7-signature"};
-    bool is = p->kind == MIME_LEAF && slice_eq(p->type, SLICE_LITERAL("application")) && is_word(p->subtype) &&
-              p->subtype.n < ATTACHMENT_TYPE_MAX - sizeof "application/" && p->body_n > 0;
-    for (size_t i = 0; i < sizeof not / sizeof not [0]; i++)
-        is = is && !slice_eq(p->subtype, slice_str(not [i]));
-    return is;
+    return p->kind == MIME_LEAF && slice_eq(p->type, SLICE_LITERAL("application")) && is_word(p->subtype) &&
+           p->subtype.n < ATTACHMENT_TYPE_MAX - sizeof "application/" && p->body_n > 0 &&
+           !words_have("pgp-signature pgp-encrypted pgp-keys pkcs7-signature x-pkcs7-signature", p->subtype);
 }
 
 static void ending_take(struct slice name, char out[ATTACHMENT_ENDING_MAX + 1])

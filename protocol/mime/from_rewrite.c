@@ -1,5 +1,6 @@
 #include "protocol/mime/from_rewrite.h"
 
+#include "base/text.h"
 #include "protocol/mime/address.h"
 #include "protocol/mime/compose.h"
 #include "protocol/mime/text.h"
@@ -11,9 +12,8 @@ enum { AUTHOR_MAX = 2000, AUTHOR_NAME_MAX = 60 }; /* bytes */
 /* X-SES- fields are instructions to Amazon's relay. A bare CR could hide a second From. */
 static bool is_dropped(const struct header_field *f)
 {
-    for (struct slice names = SLICE_LITERAL("From Sender Return-Path DKIM-Signature X-Original-From"); names.n > 0;)
-        if (slice_ieq(f->name, slice_word(&names)))
-            return true;
+    if (words_have("From Sender Return-Path DKIM-Signature X-Original-From", f->name))
+        return true;
     for (struct slice starts = SLICE_LITERAL("ARC- Resent- X-SES-"); starts.n > 0;)
         if (slice_istarts(f->name, slice_word(&starts)))
             return true;

@@ -23,11 +23,8 @@ static void pattern_fold(const struct sieve_matching *m, struct slice text, stru
         uint8_t wildcard = text.p[0] == '*' || text.p[0] == '?' ? text.p[0] : 0;
         if (text.p[0] == '\\' && text.n > 1)
             text = slice_from(text, 1);
-        size_t n = 1;
-        while (!wildcard && n < text.n && text.p[n] != '*' && text.p[n] != '?' && text.p[n] != '\\')
-            n++;
-        sieve_fold(m, slice_first(text, n), true, out, &steps);
-        text = slice_from(text, n);
+        const size_t n = wildcard ? 1 : 1 + slice_cspan(slice_from(text, 1), "*?\\");
+        sieve_fold(m, slice_take(&text, n), true, out, &steps);
         size_t added = buf_len(out) - buf_len(wildcards);
         memset(buf_reserve(wildcards, added), wildcard, added);
         buf_commit(wildcards, added);

@@ -1,6 +1,8 @@
 /* Lexical analysis of Sieve scripts (RFC 5228 8.1). A bare LF is accepted as a line end, and becomes CRLF in strings. */
 #include "protocol/sieve/compiler.h"
 
+#include "base/trim.h"
+
 enum { END = -1 };
 
 static int peek_at(const struct sieve_lexer *l, size_t offset)
@@ -50,14 +52,12 @@ static bool comment_take(struct sieve_compiler *c, size_t n)
 /* Roundcube and others name each rule in a comment: "# rule:[name]". */
 static void rule_name_read(struct slice comment, struct slice *name_r)
 {
-    const struct slice prefix = SLICE_LITERAL("rule:[");
     comment = slice_trim(slice_from(comment, 1));
-    if (!slice_istarts(comment, prefix))
+    if (!slice_iskip(&comment, "rule:["))
         return;
-    comment = slice_from(comment, prefix.n);
-    const uint8_t *end = comment.n ? memrchr(comment.p, ']', comment.n) : NULL;
-    if (end)
-        *name_r = slice_first(comment, (size_t)(end - comment.p));
+    const size_t end = last_part_start(comment, ']');
+    if (end > 0)
+        *name_r = slice_first(comment, end - 1);
 }
 
 static bool white_space_skip(struct sieve_compiler *c)
@@ -125,8 +125,7 @@ static bool quoted_string_read(struct sieve_compiler *c)
 static bool multi_line_read(struct sieve_compiler *c)
 {
     struct sieve_lexer *l = &c->lexer;
-    while (peek(l) == ' ' || peek(l) == '\t')
-        take(l, 1);
+    take(l, slice_span(l->rest, " \t"));
     if (peek(l) == '#' && !comment_take(c, slice_find(l->rest, '\n')))
         return false;
     if (!line_end_length(l, 0))
@@ -150,10 +149,7 @@ static bool multi_line_read(struct sieve_compiler *c)
 static bool number_read(struct sieve_compiler *c)
 {
     struct sieve_lexer *l = &c->lexer;
-    size_t n = 0;
-    while (ascii_is_digit(peek_at(l, n)))
-        n++;
-    struct slice digits = take(l, n);
+    const struct slice digits = take(l, slice_span(l->rest, ASCII_DIGITS));
     uint8_t unit = ascii_upper((uint8_t)peek(l));
     unsigned shift = unit == 'K' ? 10 : unit == 'M' ? 20 : unit == 'G' ? 30 : 0;
     take(l, shift > 0);
@@ -163,18 +159,10 @@ static bool number_read(struct sieve_compiler *c)
     return true;
 }
 
+/* identifier = (ALPHA / "_") *(ALPHA / DIGIT / "_") */
 static bool starts_identifier(int c)
 {
     return ascii_is_letter(c) || c == '_';
-}
-
-/* identifier = (ALPHA / "_") *(ALPHA / DIGIT / "_") */
-static struct slice identifier_take(struct sieve_lexer *l)
-{
-    size_t n = 0;
-    while (starts_identifier(peek_at(l, n)) || ascii_is_digit(peek_at(l, n)))
-        n++;
-    return take(l, n);
 }
 
 static bool string_read(struct sieve_compiler *c, bool (*read)(struct sieve_compiler *c))
@@ -221,7 +209,7 @@ bool sieve_token_next(struct sieve_compiler *c)
     if (starts_identifier(peek_at(l, next == ':'))) {
         t->kind = next == ':' ? TOKEN_TAG : TOKEN_IDENTIFIER;
         take(l, next == ':');
-        t->text = identifier_take(l);
+        t->text = take(l, slice_span_alnum(l->rest, "_"));
         return true;
     }
     if (next == 0 || !strchr("[](){},;", next))

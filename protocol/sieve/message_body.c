@@ -3,6 +3,7 @@
 #include "protocol/sieve/message_internal.h"
 
 #include "base/err.h"
+#include "base/trim.h"
 #include "protocol/mime/readable.h"
 
 enum { DELIMITER_LINE_MAX = 2048 }; /* bytes held back at the end of a preamble */
@@ -201,9 +202,7 @@ static struct slice preamble_decode(struct sieve_body *b, struct slice in, bool 
         return slice_first(held, b->given);
     }
     held = line_end_trim(held);
-    while (held.n > 0 && held.p[held.n - 1] != '\n')
-        held.n--;
-    return line_end_trim(held);
+    return line_end_trim(slice_first(held, last_part_start(held, '\n')));
 }
 
 static struct slice epilogue_decode(struct sieve_body *b, struct slice in)

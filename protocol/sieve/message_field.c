@@ -123,10 +123,9 @@ static void mime_decode(struct sieve_decoded *d, struct arena *a)
 
 static void date_decode(struct sieve_decoded *d, struct arena *)
 {
-    const uint8_t *semicolon = d->raw.n ? memrchr(d->raw.p, ';', d->raw.n) : NULL;
     struct mime_date date = {0};
 
-    d->has_date = mime_date_parse(slice_from(d->raw, semicolon ? (size_t)(semicolon - d->raw.p) + 1 : 0), &date);
+    d->has_date = mime_date_parse(slice_from(d->raw, last_part_start(d->raw, ';')), &date);
     d->unix_seconds = date.ms / 1000;
     d->zone_minutes = date.zone / 60;
 }

@@ -296,13 +296,13 @@ static bool range_narrow(struct email_filter *f, enum filter_condition condition
 
 static void conditions_add(struct email_filter *f, struct search_key *all, json_t *json)
 {
-    for (void *at = json_object_iter(json); at; at = json_object_iter_next(json, at)) {
-        const struct jmap_field *field = jmap_field_find(jmap_email_conditions, json_object_iter_key(at));
+    JSON_EACH_MEMBER(key, value, json) {
+        const struct jmap_field *field = jmap_field_find(jmap_email_conditions, key);
         enum filter_condition condition = (enum filter_condition)(field - jmap_email_conditions);
         if (condition >= IN_TEXT)
-            text_add(f, all, condition, json_object_iter_value(at));
-        else if (all != f->search.root || !range_narrow(f, condition, json_object_iter_value(at)))
-            fact_add(f, all, condition, json_object_iter_value(at));
+            text_add(f, all, condition, value);
+        else if (all != f->search.root || !range_narrow(f, condition, value))
+            fact_add(f, all, condition, value);
     }
 }
 

@@ -138,8 +138,8 @@ static void email_copy(struct jmap_call *c, struct jmap_change *change)
 static void originals_destroy(struct jmap_call *c)
 {
     json_t *created = json_object_get(c->result, "created"), *ids = json_array();
-    for (void *at = json_object_iter(created); at; at = json_object_iter_next(created, at))
-        json_array_append(ids, json_object_get(json_object_get(jmap_arg(c, "create"), json_object_iter_key(at)), "id"));
+    JSON_EACH_MEMBER(key, value, created)
+        json_array_append(ids, json_object_get(json_object_get(jmap_arg(c, "create"), key), "id"));
     jmap_call_implicit(c, "Email/set",
                        json_pack("{s:O, s:O*, s:o}", "accountId", jmap_arg(c, "fromAccountId"), "ifInState",
                                  jmap_arg(c, "destroyFromIfInState"), "destroy", ids));

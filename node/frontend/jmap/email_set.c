@@ -23,9 +23,9 @@ static uint64_t *mailboxes_take(struct jmap_call *c, struct jmap_change *change,
     uint64_t *ids = arena_alloc(&c->arena, (json_object_size(set) + 1) * sizeof *ids);
     if (json_object_size(set) > EMAIL_MAILBOXES_MAX)
         jmap_refuse(change, "tooManyMailboxes", "the Email would exceed maxMailboxesPerEmail");
-    for (void *at = json_object_iter(set); at; at = json_object_iter_next(set, at))
-        if (!json_object_get(other, json_object_iter_key(at)))
-            ids[(*n_r)++] = jmap_mailbox_parse(c, json_object_iter_key(at)); /* the store refuses 0 */
+    JSON_EACH_MEMBER(key, value, set)
+        if (!json_object_get(other, key))
+            ids[(*n_r)++] = jmap_mailbox_parse(c, key); /* the store refuses 0 */
     return ids;
 }
 

@@ -226,9 +226,9 @@ static bool rcpt_read(struct reading *r, json_t *address)
 /* In any case, because aerc writes "mailfrom". */
 static json_t *member_find(json_t *object, const char *name)
 {
-    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at))
-        if (is_word(slice_str(json_object_iter_key(at)), name))
-            return json_object_iter_value(at);
+    JSON_EACH_MEMBER(key, value, object)
+        if (is_word(slice_str(key), name))
+            return value;
     return NULL;
 }
 

@@ -165,8 +165,8 @@ static void identity_all(struct jmap_call *c, json_t *ids)
                            ? jmap_id_json(JMAP_ID_IDENTITY, default_id(a.address))
                            : NULL;
     store_object_each(jmap_view(c), jmap_user(c), EMAIL_TYPE_IDENTITY, 0, id_append, ids);
-    for (void *at = json_object_iter(c->data); at; at = json_object_iter_next(c->data, at))
-        json_array_append_new(ids, json_string(json_object_iter_key(at)));
+    JSON_EACH_MEMBER(key, value, c->data)
+        json_array_append_new(ids, json_string(key));
     for (size_t i = 1; i < json_array_size(ids); i++)
         if (json_equal(json_array_get(ids, i), own)) {
             json_array_remove(ids, i);

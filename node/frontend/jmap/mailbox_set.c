@@ -300,10 +300,10 @@ static bool edit_run(struct edit *e, bool (*plan)(struct edit *e))
 static void result_fill(struct jmap_call *c, struct jmap_change *change, const char *id)
 {
     json_auto_t *wanted = json_pack("{s:b}", "myRights", true), *record = c->type->get(c, id, wanted);
-    for (void *at = json_object_iter(record); at; at = json_object_iter_next(record, at)) {
-        const json_t *given = json_object_get(change->values, json_object_iter_key(at));
-        if (given ? !json_equal(given, json_object_iter_value(at)) : change->kind == JMAP_CREATED)
-            json_object_set(change->result, json_object_iter_key(at), json_object_iter_value(at));
+    JSON_EACH_MEMBER(key, value, record) {
+        const json_t *given = json_object_get(change->values, key);
+        if (given ? !json_equal(given, value) : change->kind == JMAP_CREATED)
+            json_object_set(change->result, key, value);
     }
 }
 

@@ -72,8 +72,8 @@ static bool changes_add(struct jmap_call *c, Merlion__AttributesSet *set, json_t
     store_attribute_each(jmap_view(c), owner_account(jmap_user(c)), SLICE_LITERAL(PREFERENCE_ATTRIBUTE_PREFIX),
                          SLICE_LITERAL(""), usage_add, &before);
     struct usage after = before;
-    for (void *it = json_object_iter(changes); it; it = json_object_iter_next(changes, it))
-        if (!change_add(c, set, json_object_iter_key(it), json_object_iter_value(it), &after))
+    JSON_EACH_MEMBER(key, value, changes)
+        if (!change_add(c, set, key, value, &after))
             return false;
     if ((after.count > PREFERENCES_MAX && after.count > before.count) ||
         (after.bytes > PREFERENCES_BYTES_MAX && after.bytes > before.bytes))

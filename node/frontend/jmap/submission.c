@@ -281,12 +281,12 @@ static void emails_change(struct jmap_call *c)
 {
     json_t *patches = jmap_arg(c, "onSuccessUpdateEmail"), *doomed = jmap_arg(c, "onSuccessDestroyEmail");
     json_auto_t *update = json_object(), *destroy = json_array();
-    for (void *at = json_object_iter(patches); at; at = json_object_iter_next(patches, at)) {
-        const char *email = email_of_success(c, json_object_iter_key(at));
+    JSON_EACH_MEMBER(key, value, patches) {
+        const char *email = email_of_success(c, key);
         if (email && !json_object_get(update, email))
             json_object_set_new(update, email, json_object());
         if (email)
-            json_object_update(json_object_get(update, email), json_object_iter_value(at));
+            json_object_update(json_object_get(update, email), value);
     }
     for (size_t i = 0; i < json_array_size(doomed); i++) {
         const char *email = email_of_success(c, json_string_value(json_array_get(doomed, i)));

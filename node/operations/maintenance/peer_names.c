@@ -1,6 +1,7 @@
 /* One pass over the members' host names. It never waits for a lookup. */
 #include "node/operations/maintenance/peer_names.h"
 
+#include "base/auto.h"
 #include "base/log.h"
 #include "io/resolver.h"
 #include "replication/addresses.h"
@@ -44,7 +45,7 @@ static struct finding address_watch(struct pass *pass, struct slice address)
     struct resolver_answer answer;
     union resolver_address literal;
     uint16_t port;
-    char *text = mem_strndup(address);
+    AUTO_FREE char *text = mem_strndup(address);
     if (resolver_split(text, f.host, &port) && f.host[0] && f.host[0] != '*' && !strchr(f.host, ':') &&
         !resolver_address_parse(f.host, &literal)) {
         resolver_watch(f.host, &answer);
@@ -52,7 +53,6 @@ static struct finding address_watch(struct pass *pass, struct slice address)
         f.severity = severity_of(&answer);
         f.why = answer.error ? answer.error : "a lookup takes more than 3 s";
     }
-    mem_free(text);
     return f;
 }
 
@@ -112,11 +112,10 @@ static void overrides_check(struct store_view *v, struct slice overrides)
     struct slice name, address;
     while (peer_override_next(&overrides, &name, &address)) {
         struct member_search search = {.name = name};
-        char *text = mem_strndup(name);
+        AUTO_FREE char *text = mem_strndup(name);
         store_member_each(v, member_match, &search);
         if (!search.found)
             log_event(LOG_WARN, "unknown member in peer addresses", LOG_S("member", text));
-        mem_free(text);
     }
 }
 

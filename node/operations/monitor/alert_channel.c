@@ -131,7 +131,7 @@ static void webhooks_add(struct alert_channels *all, struct replication *r, stru
     enum alert_channel_kind kind;
     for (unsigned n = 1; (kind = format_find(slice_token(&text, ""))) != ALERT_CHANNEL_KINDS; n++) {
         char name[32];
-        struct buf url = {0};
+        AUTO_SECRET url = {};
         struct slice sealed = slice_token(&text, "");
         bool opened = secret_open(r, setting_name(SETTING_ALERT_WEBHOOKS), sealed, &url) == 0;
         snprintf(name, sizeof name, "webhook %u", n);
@@ -140,7 +140,6 @@ static void webhooks_add(struct alert_channels *all, struct replication *r, stru
             c->url = arena_str(&all->arena, buf_slice(&url));
         else if (c)
             c->error = "its URL cannot be decrypted, so set alert.webhooks again";
-        buf_wipe(&url);
     }
 }
 

@@ -1,5 +1,6 @@
 #include "node/operations/monitor/alert_outbox.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
@@ -117,9 +118,8 @@ static bool repeat_for_clock(struct attempt *s, const struct fetch_response *r)
     bool has_end = s->is_regraded || json_get_text(s->notification, "ended_at")[0];
     if (s->kind != ALERT_ALERTMANAGER || !has_end || s->is_repeat)
         return false;
-    char *date = mem_strndup(fetch_header(r, "Date"));
+    AUTO_FREE char *date = mem_strndup(fetch_header(r, "Date"));
     int64_t server_s = curl_getdate(date, NULL);
-    mem_free(date);
     if (server_s <= 0 || server_s >= (s->clock_ms - CLOCK_SLACK_MS) / 1000)
         return false;
     s->is_repeat = true;
