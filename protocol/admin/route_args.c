@@ -158,8 +158,10 @@ static void removals_convert(const struct admin_verb *verb, json_t *args)
 
 int route_args_convert(const struct admin_verb *verb, bool from_query, json_t *args, struct err_detail *e)
 {
-    JSON_EACH_MEMBER(name, value, args) {
+    for (void *at = json_object_iter(args); at; at = json_object_iter_next(args, at)) {
+        const char *name = json_object_iter_key(at);
         const struct admin_arg *a = admin_verb_arg(verb, name);
+        json_t *value = json_object_iter_value(at);
         if (!a || !admin_route_accepts(verb, a))
             return err_set(e, ERR_INVALID, "unknown parameter: %.64s", name);
         if (from_query && json_is_array(value) && a->type != ADMIN_LIST)
