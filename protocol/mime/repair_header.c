@@ -40,7 +40,7 @@ static bool is_bcc(struct slice line)
 static void moved_scan(struct header_repair *h, struct slice in)
 {
     while (h->in_moved && in.n > 0) {
-        const struct slice piece = slice_take(&in, slice_find(in, '\n') + 1);
+        struct slice piece = slice_first(in, slice_find(in, '\n') + 1);
         struct slice kept = slice_first(piece, sizeof h->moved_start - h->moved_n);
         memcpy(h->moved_start + h->moved_n, kept.p, kept.n);
         h->moved_n += kept.n;
@@ -49,6 +49,7 @@ static void moved_scan(struct header_repair *h, struct slice in)
         h->in_moved = !slice_eq(start, SLICE_LITERAL("\r\n"));
         if (piece.p[piece.n - 1] == '\n')
             h->moved_n = 0;
+        in = slice_from(in, piece.n);
     }
 }
 
@@ -84,7 +85,10 @@ static size_t name_feed(struct header_repair *h, struct slice in, struct buf *ou
 {
     struct slice name = buf_slice(&h->name), room = slice_first(in, MIME_REPAIR_NAME_MAX - name.n);
     bool after_blank = name.p && name.n > 0 && ascii_is_blank(name.p[name.n - 1]);
-    size_t n = after_blank ? 0 : slice_span_visible(room, ":");
+    size_t n = 0;
+
+    while (!after_blank && n < room.n && room.p[n] > ' ' && room.p[n] <= '~' && room.p[n] != ':')
+        n++;
     while (n < room.n && ascii_is_blank(room.p[n]))
         n++;
     buf_append(&h->name, in.p, n);
