@@ -233,7 +233,7 @@ void node_jobs_start(struct node *n)
         {"pools", SECOND, ON_MAIN_LOOP, NEEDS_MEMBER, pool_watch_job, .state = n->pool_watch},
         {"pool-migration", SECOND, ON_SHARED_THREAD, NEEDS_LEADER | NEEDS_WRITABLE, .calls.run = pool_migration_run},
         {"blocklists", 2 * SECOND, ON_MAIN_LOOP, NEEDS_MEMBER, blocklist_watch_job,
-         blocklist_watch_new(&n->loop, c->queue_resolvers, c->hostname), .patience_s = LONG_STEPS},
+         blocklist_watch_new(&n->loop, c->queue_resolvers, c->name, c->hostname), .patience_s = LONG_STEPS},
 
         /* Search and storage */
         {"indexer", 3 * SECOND, ON_LOW_PRIORITY_THREAD, NEEDS_LEVEL, indexer_job, n->indexer, .is_off = !n->indexer,

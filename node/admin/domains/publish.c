@@ -73,6 +73,19 @@ static void tlsa_add(const struct replication_status *s, const struct question *
         domain_records_tlsa_add(r, shown, n);
 }
 
+struct topology_job {
+    struct domain_records *records;
+    const struct replication_status *status;
+    const struct question *answers;
+};
+
+static bool topology_piece(void *arg, struct store_view *v)
+{
+    const struct topology_job *job = arg;
+    domain_topology_add(job->records, v, job->status, job->answers);
+    return false;
+}
+
 /* A step (node/admin/steps.h). The caller closes the records. */
 static bool records_get(struct admin_call *c, struct domain_records *r)
 {
@@ -84,8 +97,13 @@ static bool records_get(struct admin_call *c, struct domain_records *r)
         if (!c->status.members[i].hostname[0] && !c->status.members[i].self)
             q.without[q.without_n++] = c->status.members[i].id;
     (void)admin_ask(c, &q);
-    domain_topology_add(r, c->host->services, &c->status, &q);
+    const bool is_read =
+        admin_pieces(c, c->host->services->compute, 0, topology_piece, &(struct topology_job){r, &c->status, &q});
     question_close(&q);
+    if (!is_read) {
+        domain_records_close(r);
+        return false;
+    }
     q.kind = QUESTION_CHAINS;
     if (r->clients)
         buf_append_str(&q.ask, r->clients);

@@ -21,7 +21,7 @@ constexpr size_t ALWAYS_LISTED = 1;
 
 struct blocklist_watch {
     struct loop *loop;
-    const char *resolvers, *hostname;
+    const char *resolvers, *name, *hostname;
     struct dns *dns;
     uint64_t inputs; /* checksum of the setting and the addresses of the last round */
     int64_t due_ms;
@@ -38,10 +38,10 @@ struct blocklist_watch {
     bool is_behind_nat;
 };
 
-struct blocklist_watch *blocklist_watch_new(struct loop *loop, const char *resolvers, const char *hostname)
+struct blocklist_watch *blocklist_watch_new(struct loop *loop, const char *resolvers, const char *name, const char *hostname)
 {
     struct blocklist_watch *w = mem_alloc(sizeof *w);
-    *w = (struct blocklist_watch){.loop = loop, .resolvers = resolvers, .hostname = hostname};
+    *w = (struct blocklist_watch){.loop = loop, .resolvers = resolvers, .name = name, .hostname = hostname};
     return w;
 }
 
@@ -135,7 +135,7 @@ static uint64_t inputs_read(struct blocklist_watch *w, struct store_view *v)
     address_add(w, "127.0.0.1");
     address_add(w, "127.0.0.2");
     if (w->lists.n)
-        domain_sources_each(v, address_add, w);
+        domain_sources_each(v, slice_str(w->name), address_add, w);
     uint64_t sum = checksum64(w->lists);
     for (size_t i = 0; i < w->address_n; i++)
         sum += checksum64(slice_str(w->addresses[i]));

@@ -67,7 +67,7 @@ void domain_topology_answer(bool proxied, struct asked *a)
     buf_close(&answer);
 }
 
-void domain_sources_each(struct store_view *v, void (*each)(void *arg, const char *address), void *arg)
+void domain_sources_each(struct store_view *v, struct slice node, void (*each)(void *arg, const char *address), void *arg)
 {
     const struct route_pool_line *line;
     struct routes *routes = pools_load(v);
@@ -77,7 +77,7 @@ void domain_sources_each(struct store_view *v, void (*each)(void *arg, const cha
     if (default_source(AF_INET6, text)[0])
         each(arg, text);
     for (unsigned i = 0; routes && (line = route_pool_line(routes, i)); i++)
-        if (line->is_address)
+        if (pool_address_is_here(line, node))
             each(arg, line->key);
     if (routes)
         route_sources_each(routes, NULL, each, arg);
@@ -163,31 +163,27 @@ static void pools_add(struct domain_records *r, struct store_view *v, const stru
     json_decref(own);
 }
 
-static void routes_read(struct domain_records *r, struct services *s, const char *domain)
+static void routes_read(struct domain_records *r, struct store_view *v, const char *domain)
 {
-    struct store_view *v;
-    if (store_view_open(s->store, &v))
-        return;
     struct routes *routes = pools_load(v);
-    if (routes) {
-        const struct route *usual = route_of_sender(routes, v, slice_str(domain));
-        if (!usual)
-            usual = route_find(routes, slice_str(no_domain));
-        const struct slice primary = store_domain_primary(v, slice_str(domain));
-        const bool has_pool = attribute_value(v, owner_domain(primary), POOL_ATTRIBUTE).n > 0;
-        r->fixed_source = usual->source || has_pool;
-        if (usual->host || r->fixed_source)
-            r->source_n = 0; /* the nodes' default addresses are not used */
-        excluded_sources_drop(r, routes);
-        if (usual->host)
-            r->smarthost = arena_str(&r->arena, slice_str(usual->host));
-        if (!usual->host && !has_pool)
-            route_sources_each(routes, domain, configured_source_add, r);
-        if (!usual->host)
-            pools_add(r, v, routes, primary);
-        routes_free(&routes);
-    }
-    store_view_close(&v);
+    if (!routes)
+        return;
+    const struct route *usual = route_of_sender(routes, v, slice_str(domain));
+    if (!usual)
+        usual = route_find(routes, slice_str(no_domain));
+    const struct slice primary = store_domain_primary(v, slice_str(domain));
+    const bool has_pool = attribute_value(v, owner_domain(primary), POOL_ATTRIBUTE).n > 0;
+    r->fixed_source = usual->source || has_pool;
+    if (usual->host || r->fixed_source)
+        r->source_n = 0; /* the nodes' default addresses are not used */
+    excluded_sources_drop(r, routes);
+    if (usual->host)
+        r->smarthost = arena_str(&r->arena, slice_str(usual->host));
+    if (!usual->host && !has_pool)
+        route_sources_each(routes, domain, configured_source_add, r);
+    if (!usual->host)
+        pools_add(r, v, routes, primary);
+    routes_free(&routes);
 }
 
 /* ---- records ---- */
@@ -313,18 +309,14 @@ static void outbound_add(struct domain_records *r, enum record_kind kind, const 
 }
 
 /* Adds the record that all domains include, which is the same whichever domain it is printed for. Returns its text, or NULL. */
-static const char *shared_add(struct domain_records *r, struct services *s)
+static const char *shared_add(struct domain_records *r, struct store_view *v)
 {
-    struct store_view *v;
-    if (store_view_open(s->store, &v))
-        return NULL;
     const struct slice name = setting_value(v, SETTING_SPF_INCLUDE);
     if (name.n > 0 && store_domain_place(v, name) == DOMAIN_OUTSIDE)
         r->include = arena_str(&r->arena, name);
-    store_view_close(&v);
     if (!r->include)
         return NULL;
-    routes_read(r, s, no_domain);
+    routes_read(r, v, no_domain);
     domain_note_add(
         r, "the SPF record that follows is for all domains: publish it once, and update it when the nodes change");
     outbound_add(r, RECORD_SHARED_SPF, NULL);
@@ -366,11 +358,8 @@ static unsigned senders_count(const struct domain_records *r, const char *host, 
 }
 
 /* A name may have only one SPF record, and a local domain has its own. A name that nodes share may not resolve to all of them. */
-static void hosts_spf_add(struct domain_records *r, struct services *s)
+static void hosts_spf_add(struct domain_records *r, struct store_view *v)
 {
-    struct store_view *v;
-    if (store_view_open(s->store, &v))
-        return;
     bool has_other_sources =
         r->smarthost || r->fixed_source || setting_value(v, SETTING_QUEUE_POOLS).n > 0 || pools_old_sources(v).n > 0;
     for (unsigned i = 0; i < r->source_n; i++)
@@ -390,25 +379,24 @@ static void hosts_spf_add(struct domain_records *r, struct services *s)
         if (is_new)
             host_spf_add(r, ehlo, true);
     }
-    store_view_close(&v);
 }
 
-void domain_topology_add(struct domain_records *r, struct services *s, const struct replication_status *status,
+void domain_topology_add(struct domain_records *r, struct store_view *v, const struct replication_status *status,
                          const struct question *q)
 {
     unsigned others = r->n;
     nodes_read(r, status, q);
     inbound_add(r);
-    const char *shared = shared_add(r, s), *shared_smarthost = r->smarthost;
+    const char *shared = shared_add(r, v), *shared_smarthost = r->smarthost;
     if (shared) { /* the domain's own routes apply to the nodes' addresses anew */
         r->source_n = 0;
         r->smarthost = NULL;
         nodes_read(r, status, q);
     }
-    routes_read(r, s, r->domain);
+    routes_read(r, v, r->domain);
     unshared_mark(r, shared);
     outbound_add(r, RECORD_SPF, shared_smarthost);
-    hosts_spf_add(r, s);
+    hosts_spf_add(r, v);
     for (unsigned i = others; i < r->n; i++) {
         struct domain_record last = r->list[r->n - 1];
         memmove(r->list + 1, r->list, (r->n - 1) * sizeof last);

@@ -15,12 +15,13 @@ setting_validator spf_include_check;
  * Internet (empty: no route). proxied: this node's SMTP listener requires a PROXY header. */
 void domain_topology_answer(bool proxied, struct asked *a);
 /* Adds the MX and SPF records, ahead of all others. q: the answers to QUESTION_TOPOLOGY. A node that gave none is
- * taken to be configured like this one. */
-void domain_topology_add(struct domain_records *r, struct services *s, const struct replication_status *status,
+ * taken to be configured like this one. With pools it reads all users of the domain, so call it on the compute pool. */
+void domain_topology_add(struct domain_records *r, struct store_view *v, const struct replication_status *status,
                          const struct question *q);
 
-/* This node's default source addresses, then all that the settings name for direct deliveries. Some may repeat. Any thread. */
-void domain_sources_each(struct store_view *v, void (*each)(void *arg, const char *address), void *arg);
+/* This node's default source addresses, its addresses in pools, and the routes' for direct deliveries. node: its name. Some may
+ * repeat. Any thread. */
+void domain_sources_each(struct store_view *v, struct slice node, void (*each)(void *arg, const char *address), void *arg);
 
 /* Is it a private address, which remote servers see only after NAT? */
 bool domain_source_is_private(const char *address);

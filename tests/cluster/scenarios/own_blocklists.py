@@ -45,6 +45,14 @@ def run(t):
     check("refused.example is not checked" in findings(w)[1], findings(w))
     expect(w, "")
 
+    w.set("queue.routes", "")
+    w.set("queue.pools", f"{LISTED} pool=own node=another; {CLEAN} pool=own")
+    expect(w, "good.example public.example", failed="public.example")
+    w.set("queue.pools", f"{LISTED} pool=own node={w.node.name}")
+    expect(w, "good.example", f"{LISTED} is on good.example")
+    w.set("queue.pools", "")
+    expect(w, "")
+
     w.set("queue.routes", "one.example source=10.1.2.3")  # behind NAT
     w.dns.records["mx.nat.example"] = [("A", LISTED)]
     expect(w, "good.example", f"{LISTED} is on good.example")
