@@ -3,6 +3,7 @@
 #ifndef NODE_ADMIN_ADMIN_H
 #define NODE_ADMIN_ADMIN_H
 
+#include "base/auto.h"
 #include "io/loop.h"
 #include "node/identity/access/principal.h"
 #include "node/admin/operation.h"
@@ -102,6 +103,8 @@ json_t *admin_result(struct admin_call *c);
 void admin_done(struct admin_call *c); /* admin_ok with that object */
 void admin_fail(struct admin_call *c, int code, const char *hint, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/* The same as an expression that is false, for a function whose result tells whether the call goes on. */
+#define admin_refuse(...) (admin_fail(__VA_ARGS__), false)
 /* Before the answer, how far it is; takes the reference. False: mailctl went away. */
 bool admin_progress(struct admin_call *c, json_t *progress);
 
@@ -133,6 +136,11 @@ struct store_view *admin_view(struct admin_call *c);
 struct store_view *admin_view_if_possible(struct admin_call *c);
 /* Freed with the call. */
 struct arena *admin_arena(struct admin_call *c);
+/* An argument as admin_lower spells it, in that arena. */
+static inline struct slice arg_lower(struct admin_call *c, const char *name)
+{
+    return admin_lower(arg(c, name), arena_alloc(admin_arena(c), ADMIN_ADDRESS_MAX));
+}
 /* The cluster's active format as this node knows it; the newest one if there is no cluster yet. */
 uint32_t admin_format(const struct admin_call *c);
 /* replication_clock_ms, on a member. */

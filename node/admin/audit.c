@@ -3,10 +3,10 @@
 #include "base/url.h"
 #include "base/url_password.h"
 #include "base/clock.h"
+#include "node/admin/transport.h"
 #include "node/identity/access/access.h"
 #include "node/identity/auth/access_record.h"
 #include "node/admin/audit_rules.h"
-#include "node/admin/transport.h"
 #include "node/admin/zone_rules.h"
 #include "node/core/settings/settings.h"
 #include "node/core/cluster/sealed.h"
@@ -15,6 +15,7 @@
 #include "node/core/trace/trace.h"
 #include "protocol/admin/result.h"
 #include "replication/dry_run.h"
+#include "store/command_of.h"
 
 #include <stdio.h>
 
@@ -207,13 +208,12 @@ static struct note_view note_view_of(const struct admin_call *c, struct note *n)
 
 static void record_log(const struct admin_call *c, struct note *n)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct audit_record r;
     struct note_view view = note_view_of(c, n);
     audit_note_read(&view, &arena, &r);
     log_event(LOG_INFO, "audit", LOG_B("actor", r.who), LOG_B("client", r.client), LOG_B("command", r.command),
               LOG_B("outcome", r.outcome));
-    arena_close(&arena);
 }
 
 static bool shows_secret(const char *setting, struct slice value)
@@ -242,7 +242,7 @@ static void previous_record(const struct admin_call *c, Merlion__Command *comman
 void audit_propose(const struct admin_call *c, struct note *n, struct proposal *p, const Merlion__Command *command,
                    proposal_callback *done)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     Merlion__Command recorded = *command;
     if (n && admin_is_member(c->host)) {
         struct note_view view = note_view_of(c, n);
@@ -254,7 +254,6 @@ void audit_propose(const struct admin_call *c, struct note *n, struct proposal *
     proposal_prepare(p, &c->host->loop->queue, &recorded, 0, done);
     p->propose.one_zone |= zone_need_of_request(&c->request) == ZONE_NEED_ONE;
     (c->request.preview ? replication_dry_run : replication_propose)(c->host->services->replication, &p->propose);
-    arena_close(&arena);
 }
 
 /* ---- the start of a call ---- */
@@ -314,18 +313,15 @@ static void start_proposed(struct proposal *p, int status, const Merlion__Result
 static void start_propose(struct start *s)
 {
     const struct admin_host *host = s->call->host;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct note_view view = note_view_of(s->call, &s->note);
     Merlion__AuditEvent *event = audit_note_pack(&view, &arena);
     Merlion__AuditAppend op = MERLION__AUDIT_APPEND__INIT;
-    Merlion__Command command = MERLION__COMMAND__INIT;
     op.events = &event;
     op.n_events = 1;
-    command.op_case = MERLION__COMMAND__OP_AUDIT_APPEND;
-    command.audit_append = &op;
+    Merlion__Command command = COMMAND_OF(AUDIT_APPEND, audit_append, &op);
     proposal_send(&s->proposal, host->services->replication, &host->loop->queue, &command,
                   clock_steady_ms() + START_WAIT_MS, start_proposed);
-    arena_close(&arena);
 }
 
 static void start_record(struct admin_call *c, admin_handler *handler)

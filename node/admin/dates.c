@@ -9,7 +9,7 @@ bool admin_date_localize(json_t *object, const char *name, bool is_last_day, str
 {
     struct date d;
     struct tzif z;
-    struct buf text = {};
+    AUTO_BUF text = {};
     if (!date_read(json_get_text(object, name), &d) || d.has_offset)
         return true;
     if (!tzif_open(zone, &z))
@@ -18,7 +18,6 @@ bool admin_date_localize(json_t *object, const char *name, bool is_last_day, str
     buf_append_str(&text, json_get_text(object, name));
     date_offset_write(local_s - tzif_to_utc(&z, local_s), &text);
     json_object_set_new(object, name, admin_text(buf_slice(&text)));
-    buf_close(&text);
     tzif_close(&z);
     return true;
 }
@@ -33,10 +32,8 @@ bool admin_dates_localize(struct admin_call *c)
         if (!v)
             return false;
         const struct slice zone = json_get_slice(r->args, "time_zone");
-        if (!admin_date_localize(r->args, a->name, a->last_day, zone.n ? zone : setting_value(v, SETTING_TIME_ZONE))) {
-            admin_fail(c, ERR_INVALID, "add an offset to the date, such as +08:00", ADMIN_ZONE_UNKNOWN);
-            return false;
-        }
+        if (!admin_date_localize(r->args, a->name, a->last_day, zone.n ? zone : setting_value(v, SETTING_TIME_ZONE)))
+            return admin_refuse(c, ERR_INVALID, "add an offset to the date, such as +08:00", ADMIN_ZONE_UNKNOWN);
     }
     return true;
 }

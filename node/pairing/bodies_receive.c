@@ -95,13 +95,12 @@ struct arrival {
 static int sender_check(struct arrival *a)
 {
     struct pair_request *r = a->request;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     const struct slice domain = read_bytes(&a->in, DOMAIN_BYTES_MAX);
     int rc = domain.n ? frame_sync_view(r->job, &v) : ERR_PROTOCOL;
     if (rc)
         return rc;
     const bool may_send = store_ownership(v, domain).peer == r->cluster || store_was_owner(v, domain, r->cluster);
-    store_view_close(&v);
     return may_send ? 0 : err_set(&r->why, ERR_CONFLICT, "the domain is not moving between these clusters");
 }
 
@@ -260,6 +259,5 @@ void pair_receiver_free(struct pair_receiver **receiver)
 {
     for (size_t i = 0; i < UPLOADS_MAX; i++)
         upload_close(&(*receiver)->uploads[i]);
-    mem_free(*receiver);
-    *receiver = NULL;
+    mem_free(PTR_TAKE(*receiver));
 }

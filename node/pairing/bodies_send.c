@@ -28,7 +28,7 @@ static int pace(struct pair_sender *s)
 int pair_sender_call(struct pair_sender *sender, const char *method, struct slice request, struct buf *reply,
                      struct err_detail *e)
 {
-    struct pair_call call = {.cluster = sender->cluster, .method = method, .request = request, .to_leader = true};
+    AUTO(pair_call) call = {.cluster = sender->cluster, .method = method, .request = request, .to_leader = true};
     int rc = pace(sender);
     const int64_t left_ms = sender->deadline_ms ? sender->deadline_ms - clock_steady_ms()
                                                 : CALL_MS + (int64_t)(request.n / SLOW_BYTES_PER_MS);
@@ -42,7 +42,6 @@ int pair_sender_call(struct pair_sender *sender, const char *method, struct slic
     }
     if (rc == 0)
         buf_append_slice(reply, buf_slice(&call.reply));
-    buf_close(&call.reply);
     if (rc == ERR_CANCELED && call.answered) /* the peer's node is stopping, not this one */
         rc = ERR_UNAVAILABLE;
     return rc ? err_set(e, rc, "%s%s", call.answered ? "the other cluster reports: " : "",
@@ -77,7 +76,7 @@ static int range_append(struct services *s, const struct body_hash *hash, uint64
 static int record_read(struct services *s, const struct mirror_body *body, struct bytes **record_r)
 {
     struct err_detail logged;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (blob_record_read(s->blobs, &body->hash, record_r) == 0)
         return 0;
     int rc = s->cold ? s->cold->record(s->cold, &body->hash, false, record_r, &logged) : ERR_NOTFOUND;
@@ -86,7 +85,6 @@ static int record_read(struct services *s, const struct mirror_body *body, struc
     rc = range_append(s, &body->hash, 0, body->size, &text);
     if (rc == 0)
         *record_r = blob_encode(&body->hash, buf_slice(&text));
-    buf_close(&text);
     return rc;
 }
 
@@ -186,7 +184,7 @@ static void batch_read(void *arg)
 
 static int batch_send(struct pair_sender *s, struct batch *b, struct buf *receipts, struct err_detail *e)
 {
-    struct buf request = {0};
+    AUTO_BUF request = {};
     int rc = pair_job_work(s->job, b->count < READERS ? (unsigned)b->count : READERS, batch_read, b);
     buf_put_bytes(&request, s->domain);
     for (size_t i = 0; i < b->count; i++) {
@@ -197,7 +195,6 @@ static int batch_send(struct pair_sender *s, struct batch *b, struct buf *receip
     }
     if (rc == 0)
         rc = pair_sender_call(s, PAIR_METHOD_BODIES, buf_slice(&request), receipts, e);
-    buf_close(&request);
     b->next = b->count = b->bytes = 0;
     return rc;
 }

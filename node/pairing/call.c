@@ -23,11 +23,9 @@ struct exchange {
 
 void pair_idle_close(struct peer *peer, int64_t used_before_ms)
 {
-    LIST_EACH(it, next, &peer->idle) {
-        struct channel *c = container_of(it, struct channel, link);
+    LIST_EACH_OF(struct channel, c, &peer->idle, link)
         if (c->is_closed || c->used_ms < used_before_ms)
             pair_channel_free(c);
-    }
 }
 
 /* The most recently used one, so that the others can expire. */
@@ -90,11 +88,10 @@ static int reply_parse(struct pair_call *call)
 
 static int round_trip(struct exchange *x)
 {
-    struct buf head = {0};
+    AUTO_BUF head = {};
     buf_put_u8(&head, x->call->to_leader);
     buf_put_bytes(&head, slice_str(x->call->method));
     pair_channel_send(x->channel, buf_slice(&head), x->call->request);
-    buf_close(&head);
     int rc = pair_channel_receive(x->channel, x->job, x->deadline_ms, &x->call->reply);
     return rc ? rc : reply_parse(x->call);
 }

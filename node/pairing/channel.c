@@ -8,10 +8,9 @@ static size_t wanted(const struct channel *c)
     return LENGTH_BYTES + (size_t)read_u32(&(struct reader){.in = buf_slice(&c->in)});
 }
 
-static void on_closed(void *arg, int status, const char *why)
+static void on_closed(void *arg, int, const char *)
 {
     struct channel *c = arg;
-    (void)status, (void)why;
     c->is_closed = true;
     if (c->reader)
         frame_wake(c->reader);

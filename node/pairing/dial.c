@@ -28,8 +28,7 @@ static void dial_free(uv_handle_t *timer)
 
 void pair_dial_cancel(struct pair_dial **dial)
 {
-    struct pair_dial *d = *dial;
-    *dial = NULL;
+    struct pair_dial *d = PTR_TAKE(*dial);
     if (!d)
         return;
     if (d->stream)
@@ -107,8 +106,7 @@ struct pair_dial *pair_dial_plan(struct pairing *p, struct loop *loop, const str
     struct pair_dial *d = mem_alloc(sizeof *d);
     *d = (struct pair_dial){.pairing = p, .loop = loop, .plan = *plan, .done = done, .arg = arg};
     d->status = err_set(&d->why, ERR_UNAVAILABLE, TEXT_SILENT);
-    uv_timer_init(&loop->uv, &d->timer);
-    d->timer.data = d;
+    loop_timer_init(&loop->uv, &d->timer, d);
     attempt_start(d);
     return d;
 }

@@ -58,8 +58,8 @@ static struct slice page_read(struct arena *a, struct slice page, json_t *domain
 
 int pair_domains_fetch(struct frame *job, struct peer *peer, json_t *domains, struct err_detail *e)
 {
-    struct arena arena = {0};
-    struct pair_call call = {.method = METHOD_DOMAINS};
+    AUTO_ARENA arena = {};
+    AUTO(pair_call) call = {.method = METHOD_DOMAINS};
     while (call.status == 0 && pair_peer_call(job, peer, &call) == 0 && buf_len(&call.reply) > 0) {
         arena_reset(&arena);
         call.request = page_read(&arena, buf_slice(&call.reply), domains);
@@ -67,8 +67,6 @@ int pair_domains_fetch(struct frame *job, struct peer *peer, json_t *domains, st
         if (call.request.n == 0 || json_object_size(domains) > ROUTES_MAX)
             call.status = err_set(&call.why, ERR_PROTOCOL, "its list of domains is malformed or too long");
     }
-    buf_close(&call.reply);
-    arena_close(&arena);
     return call.status ? err_set(e, call.status, "%s", call.why.text) : 0;
 }
 
@@ -151,7 +149,7 @@ int pair_routes_cached(struct frame *job, uint64_t cluster, json_t *names)
 int pair_routes_prune(struct frame *job, uint64_t cluster, const json_t *claimed, struct err_detail *e)
 {
     struct update u = {.job = job, .services = job->services, .why = e};
-    json_t *cached = json_array();
+    json_auto_t *cached = json_array();
     int rc = pair_routes_cached(job, cluster, cached);
     for (size_t i = 0; rc == 0 && i < json_array_size(cached); i++) {
         const char *name = json_string_value(json_array_get(cached, i));
@@ -164,7 +162,6 @@ int pair_routes_prune(struct frame *job, uint64_t cluster, const json_t *claimed
         if (rc == 0)
             rc = update_add(&u, slice_str(name), route);
     }
-    json_decref(cached);
     int flushed = update_flush(&u);
     return rc ? rc : flushed;
 }
@@ -188,7 +185,7 @@ static int claim_take(struct update *u, struct peer *peer, const char *name, uin
 int pair_routes_sync(struct frame *job, struct peer *peer, struct err_detail *e)
 {
     struct update u = {.job = job, .services = job->services, .why = e};
-    json_t *claimed = json_object();
+    json_auto_t *claimed = json_object();
     int rc = pair_domains_fetch(job, peer, claimed, e);
     if (rc == 0)
         rc = frame_sync(job);
@@ -198,7 +195,6 @@ int pair_routes_sync(struct frame *job, struct peer *peer, struct err_detail *e)
          it = json_object_iter_next(claimed, it))
         rc = claim_take(&u, peer, json_object_iter_key(it), (uint64_t)json_integer_value(json_object_iter_value(it)));
     peer->domain_n = json_object_size(claimed);
-    json_decref(claimed);
     int flushed = update_flush(&u);
     return rc ? rc : flushed;
 }

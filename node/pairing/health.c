@@ -32,12 +32,11 @@ static void domains_describe(struct frame *job, uint64_t cluster, json_t *row)
 
 void pair_describe(struct frame *job, uint64_t cluster, json_t *row)
 {
-    struct pair_call call = {.cluster = cluster, .method = METHOD_HEALTH};
+    AUTO(pair_call) call = {.cluster = cluster, .method = METHOD_HEALTH};
     int rc = pair_job_call(job, &call);
     struct reader in = {.in = buf_slice(&call.reply)};
     for (unsigned k = 0; k < FIELD_N; k++)
         json_object_set_new(row, fields[k], rc ? json_null() : json_integer((json_int_t)(read_u64(&in) & INT64_MAX)));
-    buf_close(&call.reply);
     bool has_problems = json_get_int(row, "problems") > 0;
     json_object_set_new(row, "health", json_string(rc ? "unreachable" : has_problems ? "degraded" : "ok"));
     json_object_set_new(row, "error", rc ? json_string(call.why.text) : json_null());

@@ -11,9 +11,8 @@ static bool is_stopping(const struct frame *f)
     return f->services->pairing->stopping;
 }
 
-static void job_free(struct frame *f, void *arg)
+static void job_free(struct frame *f, void *)
 {
-    (void)arg;
     mem_free(container_of(f, struct job, frame));
 }
 
@@ -69,12 +68,10 @@ struct reading {
 static void reading_run(void *arg)
 {
     struct reading *r = arg;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     r->status = store_view_open(r->store, &v);
-    if (r->status)
-        return;
-    r->status = r->read(r->arg, v);
-    store_view_close(&v);
+    if (r->status == 0)
+        r->status = r->read(r->arg, v);
 }
 
 int pair_job_read(struct frame *job, int (*read)(void *arg, struct store_view *v), void *arg)

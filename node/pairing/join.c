@@ -1,5 +1,6 @@
 /* Pairing with a token, on both sides. The accepting cluster checks everything first, and then sends METHOD_JOIN: u64 its ID, the
  * new secret, its addresses. The inviting cluster replaces the invitation with the pairing in one command. Main loop. */
+#include "base/json.h"
 #include "base/log.h"
 #include "node/core/cluster/setting.h"
 #include "node/pairing/internal.h"
@@ -95,7 +96,7 @@ static void join_audit(struct trace *trace, const struct pair_peer *peer)
 int pair_join_serve(struct pair_request *r)
 {
     struct store_view *v;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct pair_record record;
     Merlion__Command command;
     int rc = frame_sync_view(r->job, &v);
@@ -107,7 +108,6 @@ int pair_join_serve(struct pair_request *r)
         rc = record_commit(r->job, &command, &record.peer, &r->why);
     if (rc == 0)
         join_audit(r->services->trace, &record.peer);
-    arena_close(&arena);
     return rc == ERR_CONFLICT ? ERR_DENIED : rc;
 }
 
@@ -128,8 +128,7 @@ struct acceptance {
 static int overlap_check(const struct acceptance *a, struct store_view *v)
 {
     struct pair_peer third;
-    for (void *it = json_object_iter(a->domains); it; it = json_object_iter_next(a->domains, it)) {
-        const char *name = json_object_iter_key(it);
+    JSON_EACH_MEMBER(name, value, a->domains) {
         struct pair_route route = pair_route_find(v, slice_str(name));
         if (route.place == PAIR_HERE)
             return err_set(a->why, ERR_EXISTS, "both clusters have the domain %s: remove it from one of them", name);
@@ -144,7 +143,7 @@ static int overlap_check(const struct acceptance *a, struct store_view *v)
 /* Clusters that are or were paired may overlap: after a restore, they need the link to find the owner. */
 static int accept_plan(struct acceptance *a)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     char secret[TOKEN_SECRET_N + 1];
     int rc = frame_sync_view(a->job, &v);
     if (rc)
@@ -159,7 +158,6 @@ static int accept_plan(struct acceptance *a)
     buf_append_str(&a->request, secret);
     buf_append_slice(&a->request, pair_own_addresses(&a->arena, v, a->record.advertised, SIZE_MAX));
     mem_wipe(secret, sizeof secret);
-    store_view_close(&v);
     return rc;
 }
 
@@ -175,9 +173,8 @@ static int accept_run(struct acceptance *a)
         rc = accept_plan(a);
     if (rc)
         return rc;
-    struct pair_call call = {.method = METHOD_JOIN, .request = buf_slice(&a->request)};
+    AUTO(pair_call) call = {.method = METHOD_JOIN, .request = buf_slice(&a->request)};
     rc = pair_peer_call(a->job, a->inviter, &call);
-    buf_close(&call.reply);
     if (rc)
         return err_set(a->why, rc, "at the inviting cluster: %.400s", call.why.text);
     return record_commit(a->job, &a->command, &a->record.peer, a->why);

@@ -3,6 +3,7 @@
 #ifndef NODE_PAIRING_LINK_H
 #define NODE_PAIRING_LINK_H
 
+#include "base/auto.h"
 #include "io/loop.h"
 #include "io/stream.h"
 #include "node/pairing/job.h"
@@ -32,6 +33,10 @@ struct pair_call {
     struct task task; /* for pair_call_start: the caller sets task.run, which runs on `home` at the end */
     struct task_queue *home;
 };
+static inline void pair_call_close(struct pair_call *call)
+{
+    buf_close(&call->reply);
+}
 /* Any thread. */
 void pair_call_start(struct services *s, struct pair_call *call);
 /* The same as a step. Returns call->status. */

@@ -16,12 +16,10 @@ static void inbox_wake(void *arg)
 
 bool pairing_post(struct pairing *p, struct task *t)
 {
-    pthread_mutex_lock(&p->lock);
-    bool is_open = !p->stopping;
-    if (is_open)
+    AUTO_LOCK(&p->lock);
+    if (!p->stopping)
         task_post(&p->inbox, t);
-    pthread_mutex_unlock(&p->lock);
-    return is_open;
+    return !p->stopping;
 }
 
 static void reload_run(struct task *t)
@@ -80,11 +78,9 @@ void pair_routes_refresh(struct services *s)
 static void reachable_write(void *arg, const char *name, struct buf *out)
 {
     struct pairing *p = arg;
-    LIST_EACH(it, next, &p->peers) {
-        const struct peer *peer = container_of(it, struct peer, link);
+    LIST_EACH_OF(const struct peer, peer, &p->peers, link)
         if (peer->id.cluster)
             metrics_sample_write(out, name, "peer", peer->id.name, peer->poll_status == 0);
-    }
 }
 
 static void metrics_register(struct pairing *p, struct metrics *m)
@@ -144,8 +140,7 @@ void pairing_tick(struct pairing *p, struct pairing_node node, struct conditions
                       "cannot decrypt the key of the paired cluster %s: pair again", p->keyless);
     pair_stranger_report(p, problems);
     pair_tls_sweep(p, false);
-    LIST_EACH(it, next, &p->peers) {
-        struct peer *peer = container_of(it, struct peer, link);
+    LIST_EACH_OF(struct peer, peer, &p->peers, link) {
         any_accepts_tokens = any_accepts_tokens || peer->accepts_tokens;
         if (is_refresh_wanted)
             peer->poll_due_ms = 0;
@@ -174,6 +169,5 @@ void pairing_free(struct pairing **p)
     SSL_CTX_free((*p)->client);
     SSL_CTX_free((*p)->server);
     pthread_mutex_destroy(&(*p)->lock);
-    mem_free(*p);
-    *p = NULL;
+    mem_free(PTR_TAKE(*p));
 }

@@ -1,4 +1,5 @@
 /* The peers in memory: their keys, and which of their nodes answer. It follows the replicated records. Main loop, unless noted. */
+#include "base/auto.h"
 #include "base/clock.h"
 #include "node/pairing/internal.h"
 
@@ -57,20 +58,16 @@ struct peer *pair_peer_of(struct pairing *p, uint64_t cluster)
 
 bool pair_is_too_old(struct pairing *p, uint64_t cluster)
 {
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     const struct peer *peer = pair_peer_of(p, cluster);
-    const bool is_too_old = peer && peer->is_too_old;
-    pthread_mutex_unlock(&p->lock);
-    return is_too_old;
+    return peer && peer->is_too_old;
 }
 
 static struct peer *peer_ensure(struct pairing *p, const struct pair_record *r, const char *secret)
 {
-    LIST_EACH(it, next, &p->peers) {
-        struct peer *peer = container_of(it, struct peer, link);
+    LIST_EACH_OF(struct peer, peer, &p->peers, link)
         if (peer->id.cluster == r->peer.cluster && strcmp(peer->secret, secret) == 0)
             return peer;
-    }
     struct peer *peer = pair_peer_new(secret, r->addresses);
     peer->id = r->peer;
     list_append(&p->peers, &peer->link);
@@ -114,14 +111,12 @@ void pair_peers_reload(struct pairing *p)
         records_load(p, v, PAIR_INVITATION_PREFIX);
         store_view_close(&v);
     }
-    LIST_EACH(it, next, &p->peers) {
-        struct peer *peer = container_of(it, struct peer, link);
+    LIST_EACH_OF(struct peer, peer, &p->peers, link)
         if (peer->is_revoked) {
             any_revoked = true;
-            list_remove(it);
+            list_remove(&peer->link);
             pair_peer_unref(peer);
         }
-    }
     pthread_mutex_unlock(&p->lock);
     pair_tls_sweep(p, any_revoked);
 }
@@ -161,12 +156,11 @@ bool pair_peer_is_silent(const struct peer *peer)
 
 void pair_endpoint_report(struct pairing *p, uint64_t cluster, const char *address, int status)
 {
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     struct peer *peer = pair_peer_of(p, cluster);
     struct endpoint *e = peer ? endpoint_of(peer, address) : NULL;
     if (e) {
         e->status = status;
         e->failed_ms = clock_steady_ms();
     }
-    pthread_mutex_unlock(&p->lock);
 }

@@ -2,6 +2,7 @@
  * only ever learned from a known address, so a copy of the peer that is restored elsewhere attracts no traffic. Main loop.
  *
  * METHOD_STATUS returns u64 cluster, u64 generation, u8 it accepts OAuth tokens, u32 length and addresses, u32 active format. */
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
@@ -23,9 +24,9 @@ enum {
 int pair_status_serve(struct pair_request *r)
 {
     const struct pairing *p = r->services->pairing;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct pair_record caller;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
@@ -37,15 +38,13 @@ int pair_status_serve(struct pair_request *r)
         buf_put_bytes(&r->reply, pair_own_addresses(&arena, v, caller.advertised, SIZE_MAX));
         buf_put_u32(&r->reply, store_view_format(v));
     }
-    store_view_close(&v);
-    arena_close(&arena);
     return rc;
 }
 
 int pair_status_get(struct frame *job, struct peer *peer, struct arena *a, struct peer_status *status_r,
                     struct err_detail *e)
 {
-    struct pair_call call = {.method = METHOD_STATUS, .timeout_ms = peer->id.cluster ? POLL_TIMEOUT_MS : 0};
+    AUTO(pair_call) call = {.method = METHOD_STATUS, .timeout_ms = peer->id.cluster ? POLL_TIMEOUT_MS : 0};
     int rc = pair_peer_call(job, peer, &call);
     struct reader in = {.in = buf_slice(&call.reply)};
     status_r->cluster = read_u64(&in);
@@ -53,7 +52,6 @@ int pair_status_get(struct frame *job, struct peer *peer, struct arena *a, struc
     status_r->accepts_tokens = read_u8(&in);
     status_r->addresses = arena_copy(a, read_bytes(&in, in.in.n));
     status_r->format = read_u32(&in);
-    buf_close(&call.reply);
     if (rc)
         return err_set(e, rc, "%s", call.why.text);
     bool is_valid = status_r->cluster && pair_addresses_valid(status_r->addresses);
@@ -105,22 +103,20 @@ static void format_check(struct frame *job, struct peer *peer, uint32_t format)
     if (!format) {
         if (clock_steady_ms() < peer->format_due_ms)
             return;
-        struct pair_call call = {.method = MOVE_METHOD_CHECK,
-                                 .request = SLICE_LITERAL("{\"domain\":\"format.invalid\",\"format\":7}"),
-                                 .timeout_ms = POLL_TIMEOUT_MS};
+        AUTO(pair_call)
+        call = {.method = MOVE_METHOD_CHECK,
+                .request = SLICE_LITERAL("{\"domain\":\"format.invalid\",\"format\":7}"),
+                .timeout_ms = POLL_TIMEOUT_MS};
         const int rc = pair_peer_call(job, peer, &call);
-        json_t *findings = json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
+        json_auto_t *findings = json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
         for (size_t i = 0; i < json_array_size(findings); i++)
             is_too_old |= strcmp(json_get_text(json_array_get(findings, i), "kind"), "format") == 0;
-        json_decref(findings);
-        buf_close(&call.reply);
         peer->format_due_ms = rc || is_too_old ? clock_steady_ms() + FORMAT_RETRY_MS : INT64_MAX;
         if (rc)
             return;
     }
-    pthread_mutex_lock(&job->services->pairing->lock);
+    AUTO_LOCK(&job->services->pairing->lock);
     peer->is_too_old = is_too_old;
-    pthread_mutex_unlock(&job->services->pairing->lock);
 }
 
 static void outcome_note(struct pairing *p, struct peer *peer, int status)
@@ -131,13 +127,12 @@ static void outcome_note(struct pairing *p, struct peer *peer, int status)
     } else if (!status && peer->poll_status) {
         log_event(LOG_INFO, "paired cluster reachable", LOG_S("peer", peer->id.name));
     }
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     peer->poll_status = status;
     bool is_rejected = false;
     for (unsigned i = 0; status && i < peer->endpoint_n; i++)
         is_rejected |= peer->endpoints[i].status == ERR_PROTOCOL;
     peer->rejection_n = is_rejected ? peer->rejection_n + 1 : 0;
-    pthread_mutex_unlock(&p->lock);
 }
 
 static void poll_run(struct frame *job, void *arg)
@@ -145,7 +140,7 @@ static void poll_run(struct frame *job, void *arg)
     struct pairing *p = job->services->pairing;
     struct peer *peer = arg;
     struct peer_status status;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     peer->refs++;
     peer->is_polling = true;
     peer->poll_due_ms = clock_steady_ms() + POLL_MS;
@@ -162,7 +157,6 @@ static void poll_run(struct frame *job, void *arg)
         addresses_store(job, peer, &arena, status.addresses);
         routes_update(job, p, peer, status.generation);
     }
-    arena_close(&arena);
     peer->is_polling = false;
     pair_peer_unref(peer);
 }
@@ -171,12 +165,8 @@ static void poll_run(struct frame *job, void *arg)
 
 static bool state_test(const struct pairing *p, bool (*test)(struct store_view *v))
 {
-    struct store_view *v;
-    if (store_view_open(p->services->store, &v))
-        return false;
-    const bool holds = test(v);
-    store_view_close(&v);
-    return holds;
+    AUTO_VIEW v = nullptr;
+    return store_view_open(p->services->store, &v) == 0 && test(v);
 }
 
 static bool serves_after_restore(struct store_view *v)

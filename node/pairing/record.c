@@ -3,6 +3,7 @@
 #include "node/pairing/record.h"
 
 #include "base/arena_take.h"
+#include "base/auto.h"
 #include "io/resolver.h"
 
 #include <inttypes.h>
@@ -51,10 +52,9 @@ struct collection {
     unsigned n;
 };
 
-static bool collect(void *arg, struct slice name, struct slice value)
+static bool collect(void *arg, struct slice, struct slice value)
 {
     struct collection *c = arg;
-    (void)name;
     c->n += pair_record_decode(value, &c->records[c->n]);
     return c->n < PAIR_PEERS_MAX;
 }
@@ -84,10 +84,9 @@ static void change_add(struct arena *a, Merlion__AttributesSet *set, const struc
 
 void pair_record_put(struct arena *a, Merlion__AttributesSet *set, const struct pair_record *r)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     pair_record_encode(r, &value);
     change_add(a, set, r, buf_slice(&value));
-    buf_close(&value);
 }
 
 void pair_record_remove(struct arena *a, Merlion__AttributesSet *set, const struct pair_record *r)
@@ -136,12 +135,11 @@ struct slice pair_secret_seal(struct arena *a, struct replication *r, const char
 
 bool pair_secret_open(struct replication *r, struct slice sealed, char secret_r[TOKEN_SECRET_N + 1])
 {
-    struct buf secret = {0};
+    AUTO_SECRET secret = {};
     bool is_open = replication_open(r, SECRET_PURPOSE, sealed, &secret) == 0 && buf_len(&secret) == TOKEN_SECRET_N;
     memset(secret_r, 0, TOKEN_SECRET_N + 1);
     if (is_open)
         memcpy(secret_r, secret.base, TOKEN_SECRET_N);
-    buf_wipe(&secret);
     return is_open;
 }
 

@@ -35,10 +35,8 @@ static struct pair_call route_call(uint64_t cluster, struct slice domain)
 
 bool pair_peer_has_domain(struct frame *job, uint64_t cluster, struct slice domain)
 {
-    struct pair_call call = route_call(cluster, domain);
-    pair_job_call(job, &call);
-    buf_close(&call.reply);
-    return call.status == 0;
+    AUTO(pair_call) call = route_call(cluster, domain);
+    return pair_job_call(job, &call) == 0;
 }
 
 /* An owner that was restored to a time before it got the domain names the former owner, at an older epoch. The route then stays until
@@ -46,13 +44,12 @@ bool pair_peer_has_domain(struct frame *job, uint64_t cluster, struct slice doma
 int pair_route_follow(struct frame *job, struct slice domain, struct pair_route *route)
 {
     struct pairing *p = job->services->pairing;
-    struct pair_call call = route_call(route->cluster, domain);
+    AUTO(pair_call) call = route_call(route->cluster, domain);
     pair_job_call(job, &call);
     struct reader in = {.in = buf_slice(&call.reply)};
     struct pair_route next = {.place = PAIR_REMOTE, .cluster = read_u64(&in)};
     next.epoch = read_u64(&in);
     bool is_arriving = read_u8(&in);
-    buf_close(&call.reply);
     if (call.status != ERR_STALE || in.failed)
         return call.status;
     if (is_arriving || next.cluster == p->cluster) /* a switch is under way */
@@ -66,7 +63,7 @@ int pair_route_follow(struct frame *job, struct slice domain, struct pair_route 
 
 int pair_claim_check(struct pair_request *r, struct slice domain)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct pair_route route = {0};
     int rc = store_domain_form(&arena, domain, &domain) ? frame_sync(r->job) : ERR_INVALID;
     if (rc == 0)
@@ -75,7 +72,6 @@ int pair_claim_check(struct pair_request *r, struct slice domain)
         pair_route_follow(r->job, domain, &route);
     if (route.cluster && route.cluster != r->cluster)
         rc = err_set(&r->why, ERR_DENIED, "the target knows a third cluster as the domain's owner");
-    arena_close(&arena);
     return rc;
 }
 
@@ -100,7 +96,7 @@ static bool names_new_owner(struct pairing *p, const struct pair_call *call)
 static void search_one(struct frame *job, void *arg)
 {
     struct search *s = arg;
-    struct pair_call call = route_call(s->next_cluster, s->query->domain);
+    AUTO(pair_call) call = route_call(s->next_cluster, s->query->domain);
     if (s->query->is_patient)
         call.timeout_ms = PAIR_TIMEOUT_MS;
     s->open_n++;
@@ -109,7 +105,6 @@ static void search_one(struct frame *job, void *arg)
         !s->query->is_patient && !s->query->route.cluster && names_new_owner(job->services->pairing, &call);
     if (call.status == 0 || stands_in)
         s->query->route = (struct pair_route){PAIR_REMOTE, call.cluster, 0};
-    buf_close(&call.reply);
     s->open_n--;
     frame_wake(s->job);
 }
@@ -117,8 +112,7 @@ static void search_one(struct frame *job, void *arg)
 static void search_all(struct frame *job, struct pairing *p, struct pair_route_query *query)
 {
     struct search s = {.job = job, .query = query};
-    LIST_EACH(it, next, &p->peers) {
-        const struct peer *peer = container_of(it, struct peer, link);
+    LIST_EACH_OF(const struct peer, peer, &p->peers, link) {
         s.next_cluster = peer->id.cluster;
         if (peer->id.cluster && (peer->poll_status == 0 || query->is_patient))
             pair_job_start(p->services, search_one, &s);
@@ -142,11 +136,9 @@ static void query_run(struct frame *job, void *arg)
 
 int pair_route_get(struct services *s, struct slice domain, struct pair_route *route_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int rc = store_view_open(s->store, &v);
     *route_r = rc ? (struct pair_route){0} : pair_route_find(v, domain);
-    if (rc == 0)
-        store_view_close(&v);
     return rc;
 }
 

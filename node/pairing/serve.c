@@ -59,7 +59,7 @@ static int admit(struct served *s, const struct registration *method, bool to_le
 static void reply_send(struct served *s, bool answered, int status)
 {
     struct pair_request *r = &s->request;
-    struct buf head = {0};
+    AUTO_BUF head = {};
     if (buf_len(&r->reply) > PAIR_PAYLOAD_MAX) {
         buf_close(&r->reply);
         status = err_set(&r->why, ERR_TOOBIG, "the reply is too large");
@@ -68,7 +68,6 @@ static void reply_send(struct served *s, bool answered, int status)
     buf_put_u8(&head, (uint8_t)-status);
     buf_put_bytes(&head, slice_str(status && !r->why.text[0] ? err_text(status) : r->why.text));
     pair_channel_send(s->channel, buf_slice(&head), buf_slice(&r->reply));
-    buf_close(&head);
     buf_close(&r->reply);
 }
 

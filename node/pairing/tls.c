@@ -1,7 +1,8 @@
 /* TLS between paired clusters: both sides of the handshake, and ending the streams of a revoked key. Any thread. */
+#include "base/auto.h"
 #include "base/clock.h"
-#include "node/pairing/internal.h"
 #include "node/core/runtime/worker_backend.h"
+#include "node/pairing/internal.h"
 #include "node/core/runtime/tls_groups.h"
 
 #include <inttypes.h>
@@ -43,10 +44,9 @@ static void unlist(struct guard *g)
     list_remove(&g->link);
 }
 
-static void ssl_freed(void *ssl, void *guard, CRYPTO_EX_DATA *data, int index, long number, void *arg)
+static void ssl_freed(void *, void *guard, CRYPTO_EX_DATA *, int, long, void *)
 {
     struct guard *g = guard;
-    (void)ssl, (void)data, (void)index, (void)number, (void)arg;
     if (!g)
         return;
     pthread_mutex_lock(&g->pairing->lock);
@@ -89,7 +89,7 @@ static bool is_valid(const struct guard *g)
 static bool enlist(struct guard *g, bool is_handshake)
 {
     struct pairing *p = g->pairing;
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     if (!g->is_posted && !is_valid(g))
         end_post(g);
     bool lives = !g->is_posted;
@@ -101,7 +101,6 @@ static bool enlist(struct guard *g, bool is_handshake)
     }
     if (p->handshake_n > HANDSHAKES_MAX)
         end_post(container_of(p->handshakes.next, struct guard, link));
-    pthread_mutex_unlock(&p->lock);
     return lives;
 }
 
@@ -119,7 +118,7 @@ static bool attach(struct guard *g, int started)
 
 void pair_tls_sweep(struct pairing *p, bool all)
 {
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     LIST_EACH(it, next, &p->handshakes)
         if (p->stopping || container_of(it, struct guard, link)->deadline_ms < clock_steady_ms())
             end_post(container_of(it, struct guard, link));
@@ -127,7 +126,6 @@ void pair_tls_sweep(struct pairing *p, bool all)
         LIST_EACH(it, next, &p->guards)
             if (!is_valid(container_of(it, struct guard, link)))
                 end_post(container_of(it, struct guard, link));
-    pthread_mutex_unlock(&p->lock);
 }
 
 struct pair_key pair_key_of(const struct peer *peer)
@@ -188,8 +186,7 @@ static int psk_find(SSL *ssl, const unsigned char *identity, size_t n, SSL_SESSI
     if (is_calls ? !slice_eq(service, SLICE_LITERAL(SERVICE_CALLS)) : !g->service)
         return 1;
     pthread_mutex_lock(&p->lock);
-    LIST_EACH(it, next, &p->peers) {
-        const struct peer *peer = container_of(it, struct peer, link);
+    LIST_EACH_OF(const struct peer, peer, &p->peers, link) {
         if ((peer->id.cluster || is_calls) &&
             slice_eq(wanted, slice_str(key_name(peer->id.cluster, peer->secret, name)))) {
             g->key = pair_key_of(peer);
@@ -203,10 +200,9 @@ static int psk_find(SSL *ssl, const unsigned char *identity, size_t n, SSL_SESSI
     return 1;
 }
 
-static void handshake_failed(void *arg, int status, const char *why)
+static void handshake_failed(void *arg, int, const char *)
 {
     struct guard *g = arg;
-    (void)status, (void)why;
     counter_add(g->pairing->refusals, 1);
     stream_close(g->stream, 0);
 }
@@ -226,9 +222,8 @@ static void handshake_done(void *arg)
         pair_calls_serve(g->pairing, g->stream, &g->key);
 }
 
-size_t pair_read_nothing(void *arg, struct slice in)
+size_t pair_read_nothing(void *, struct slice)
 {
-    (void)arg, (void)in;
     return 0;
 }
 

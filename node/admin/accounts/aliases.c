@@ -24,45 +24,29 @@
 
 enum { TARGETS_MAX = 1001 }; /* more than an alias may have: the state refuses them */
 
-/* 0, or the call has failed. */
-static int wildcard_check(struct admin_call *c, struct slice alias, struct slice target)
-{
-    struct slice domain = slice_from(alias, slice_find(alias, '@') + 1);
-    if (!slice_ieq(slice_from(target, 2), domain)) {
-        admin_fail(c, ERR_INVALID, "for another domain, add a list of that domain as a target",
-                   "only *@%.*s can stand for everyone in this alias", (int)domain.n, (const char *)domain.p);
-        return ERR_INVALID;
-    }
-    return 0;
-}
-
-/* 0, or the call has failed: nobody is there to get the mail, or it would go round. */
-static int target_check(struct admin_call *c, struct store_view *v, const char *target)
+/* False: the call has failed, as nobody is there to get the mail, or it would go round. */
+static bool target_check(struct admin_call *c, struct store_view *v, const char *target)
 {
     struct slice address = slice_str(target);
-    if (strpbrk(target, ", ") || !strchr(target, '@')) {
-        admin_fail(c, ERR_INVALID, "separate targets with spaces", "%s is not a mail address", target);
-        return ERR_INVALID;
-    }
-    char lower[ADMIN_ADDRESS_MAX];
-    struct slice alias = admin_lower(arg(c, "address"), lower);
+    if (strpbrk(target, ", ") || !strchr(target, '@'))
+        return admin_refuse(c, ERR_INVALID, "separate targets with spaces", "%s is not a mail address", target);
+    struct slice alias = arg_lower(c, "address");
     struct slice present;
     if (store_alias_find(v, alias, &present) == 0 && admin_targets_have(present, address))
-        return 0; /* it may have lost its recipient, which is no reason to refuse the others */
-    if (target_is_wildcard(address))
-        return wildcard_check(c, alias, address);
-    if (!access_reaches(v, &c->principal, address))
-        return 0;
-    if (admin_address_is_unknown(v, target)) {
-        admin_fail(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
-                   "no such user or alias: %s", target);
-        return ERR_NOTFOUND;
-    }
-    if (store_alias_loops(v, slice_str(arg(c, "address")), address)) {
-        admin_fail(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", target, arg(c, "address"));
-        return ERR_DENIED;
-    }
-    return 0;
+        return true; /* it may have lost its recipient, which is no reason to refuse the others */
+    const struct slice domain = slice_from(alias, slice_find(alias, '@') + 1);
+    if (target_is_wildcard(address) && !slice_ieq(slice_from(address, 2), domain))
+        return admin_refuse(c, ERR_INVALID, "for another domain, add a list of that domain as a target",
+                            "only *@%.*s can stand for everyone in this alias", (int)domain.n, (const char *)domain.p);
+    if (target_is_wildcard(address) || !access_reaches(v, &c->principal, address))
+        return true;
+    if (admin_address_is_unknown(v, target))
+        return admin_refuse(c, ERR_NOTFOUND, "add it first, or see: mailctl user list, mailctl alias list",
+                            "no such user or alias: %s", target);
+    if (store_alias_loops(v, slice_str(arg(c, "address")), address))
+        return admin_refuse(c, ERR_DENIED, "see: mailctl alias list", "alias loop: %s expands to %s", target,
+                            arg(c, "address"));
+    return true;
 }
 
 static void open_to_all_warn(struct store_view *v, struct slice alias, struct slice targets, json_t *data)
@@ -100,8 +84,7 @@ static void leavers_warn(struct store_view *v, const struct principal *p, struct
 static void alias_changed(struct admin_call *c, json_t *data)
 {
     struct slice targets;
-    char address[ADMIN_ADDRESS_MAX];
-    struct slice lower = admin_lower(arg(c, "address"), address);
+    struct slice lower = arg_lower(c, "address");
     struct store_view *v = admin_view_if_possible(c);
     if (!v)
         return;
@@ -137,8 +120,7 @@ static void references_stay(struct admin_call *c)
 static bool has_returned_targets(struct admin_call *c, const char **targets, size_t n)
 {
     struct slice present, stamp;
-    char address[ADMIN_ADDRESS_MAX];
-    struct slice lower = admin_lower(arg(c, "address"), address);
+    struct slice lower = arg_lower(c, "address");
     struct store_view *v = admin_view_if_possible(c);
     if (!v)
         return false;
@@ -181,17 +163,16 @@ static void alias_add_now(struct admin_call *c)
     struct store_view *v = admin_view(c);
     if (!v)
         return;
-    int r = 0;
-    for (size_t i = 0; i < n && r == 0; i++)
-        r = target_check(c, v, targets[i]);
-    char lower[ADMIN_ADDRESS_MAX];
+    for (size_t i = 0; i < n; i++)
+        if (!target_check(c, v, targets[i]))
+            return;
+    const struct slice alias = arg_lower(c, "address");
     struct slice present = {0};
-    if (r == 0 && dormant_returns_with(v, admin_lower(arg(c, "address"), lower), targets, n))
+    if (dormant_returns_with(v, alias, targets, n))
         c->finish = references_return;
-    else if (r == 0 && (store_alias_find(v, slice_str(lower), &present) != 0 || present.n == 0))
+    else if (store_alias_find(v, alias, &present) != 0 || present.n == 0)
         c->finish = references_stay;
-    if (r == 0)
-        alias_propose(c, targets, n);
+    alias_propose(c, targets, n);
 }
 
 static void alias_add_begin(struct admin_call *c)
@@ -262,12 +243,11 @@ static const char *target_stored(struct slice stored, const char *given, struct 
 
 static void targets_respell(struct admin_call *c, const char **targets, size_t n, struct arena *arena)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct slice stored;
     struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
     if (!v)
         return;
-    if (store_alias_find(v, admin_lower(arg(c, "address"), address), &stored) == 0)
+    if (store_alias_find(v, arg_lower(c, "address"), &stored) == 0)
         for (size_t i = 0; i < n; i++)
             if (!idn_is_ascii(slice_str(targets[i])))
                 targets[i] = target_stored(stored, targets[i], arena);

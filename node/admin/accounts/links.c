@@ -29,8 +29,7 @@ static bool expiry_read(struct admin_call *c, enum link_kind kind, int64_t *ms_r
         return false;
     if (*ms_r && *ms_r - now_ms <= (int64_t)LIFETIME_MAX_DAYS * 24 * HOUR_MS)
         return true;
-    admin_fail(c, ERR_INVALID, NULL, "--expires: a link must expire within %d days", LIFETIME_MAX_DAYS);
-    return false;
+    return admin_refuse(c, ERR_INVALID, NULL, "--expires: a link must expire within %d days", LIFETIME_MAX_DAYS);
 }
 
 static json_t *answer_make(const struct admin_call *c, struct store_view *v, enum link_kind kind, const char *secret,
@@ -106,11 +105,10 @@ static void user_link_make(struct admin_call *c, enum link_kind kind)
     if (!v)
         return;
     const char *objection = link_objection(v, &a);
-    if (!objection) {
+    if (objection)
+        admin_fail(c, ERR_DENIED, "see: mailctl user show ADDRESS", "%s %s", arg(c, "address"), objection);
+    else
         link_propose(c, v, kind, &a, expires_ms);
-        return;
-    }
-    admin_fail(c, ERR_DENIED, "see: mailctl user show ADDRESS", "%s %s", arg(c, "address"), objection);
 }
 
 static void user_reset_link(struct admin_call *c)
@@ -160,8 +158,7 @@ static void user_invite(struct admin_call *c)
     struct store_view *v = expiry_read(c, LINK_INVITE, &expires_ms) ? admin_view(c) : NULL;
     if (!v)
         return;
-    bool exists = admin_account_find(v, arg(c, "address"), &a);
-    if (exists)
+    if (admin_account_find(v, arg(c, "address"), &a))
         invite_link_make(c);
     else
         invited_user_add(c, name);

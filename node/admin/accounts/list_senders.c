@@ -98,11 +98,9 @@ static bool words_take(struct admin_call *c, const struct list_option *option, c
     struct buf value = {0};
     const char *expected = option_read(option, given, &value);
     *stored_r = arena_take(a, &value);
-    if (expected) {
-        admin_fail(c, ERR_INVALID, "separate the values with spaces, and give the targets before this option",
-                   "%s: expected %s", option == options ? "--senders" : "--send-as", expected);
-        return false;
-    }
+    if (expected)
+        return admin_refuse(c, ERR_INVALID, "separate the values with spaces, and give the targets before this option",
+                            "%s: expected %s", option == options ? "--senders" : "--send-as", expected);
     return option == options || send_as_check(c, *stored_r);
 }
 
@@ -161,7 +159,7 @@ static bool option_edit(struct admin_call *c, const struct list_option *option, 
     struct slice before = arena_copy(a, attribute_value(v, alias, option->attribute));
     struct slice present = option == options ? store_list_senders(v, alias.name) : store_list_send_as(v, alias.name);
     bool is_open = slice_eq(present, SLICE_LITERAL("anyone"));
-    json_t *words = slice_eq(present, SLICE_LITERAL(NOBODY)) ? json_array() : admin_texts(present);
+    json_auto_t *words = slice_eq(present, SLICE_LITERAL(NOBODY)) ? json_array() : admin_texts(present);
     if (is_open)
         admin_fail(c, ERR_CONFLICT, "to restrict it, use: mailctl alias set --senders",
                    "anyone may send to this alias");
@@ -169,7 +167,6 @@ static bool option_edit(struct admin_call *c, const struct list_option *option, 
     if (valid && json_array_size(words) == 0)
         json_array_append_new(words, json_string(NOBODY));
     valid = valid && words_take(c, option, words, a, &after);
-    json_decref(words);
     if (valid)
         attribute_change_expect(a, attributes_command_add(a, set, alias, slice_str(option->attribute), after), before);
     return valid;

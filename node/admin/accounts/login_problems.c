@@ -30,11 +30,6 @@ static void problem_add(const struct subject *s, const char *code, const char *t
     admin_note(s->answer, command ? json_sprintf("%s See: mailctl %s", text, command) : json_string(text));
 }
 
-static struct slice attribute_of(const struct subject *s, const char *name)
-{
-    return attribute_value(s->v, owner_account(s->a->id), name);
-}
-
 /* The account is judged a second time as if it were unlocked, so that a lock hides no other reason. */
 static void account_check(const struct subject *s)
 {
@@ -93,8 +88,8 @@ static void directory_check(const struct subject *s)
 {
     struct lockout_policy policy = lockout_policy_get(s->v);
     uint32_t now = (uint32_t)(s->now_ms / 1000);
-    struct lockout record =
-        lockout_read(attribute_of(s, LOCKOUT_ATTRIBUTE), directory_password_version(s->v, s->a->id), &policy, now);
+    struct lockout record = lockout_read(attribute_value(s->v, owner_account(s->a->id), LOCKOUT_ATTRIBUTE),
+                                         directory_password_version(s->v, s->a->id), &policy, now);
     if (lockout_is_locked_out(&record))
         problem_add(s, "directory-lockout",
                     "At the last login, the directory had locked the account after wrong passwords. Unlock it there.",
@@ -111,7 +106,8 @@ static void directory_check(const struct subject *s)
 static void second_factor_check(const struct subject *s)
 {
     struct totp_state state;
-    if (totp_state_decode(attribute_of(s, ATTRIBUTE_TOTP), &state) == 0 && totp_wait_ms(&state, s->now_ms) > 0)
+    if (totp_state_decode(attribute_value(s->v, owner_account(s->a->id), ATTRIBUTE_TOTP), &state) == 0 &&
+        totp_wait_ms(&state, s->now_ms) > 0)
         problem_add(s, "wrong-codes", "After several wrong verification codes, a web login has to wait.",
                     "user totp show");
 }

@@ -34,11 +34,10 @@ static void mailbox_status(struct admin_call *c)
     if (!v)
         return;
     int r = store_mailbox_find(v, a.id, slice_str(arg(c, "mailbox")), &m);
-    json_t *data = r ? NULL : mailbox_json(&m);
     if (r)
         admin_fail(c, r, "see: mailctl mailbox list USER", "no such mailbox: %s", arg(c, "mailbox"));
     else
-        admin_ok(c, data);
+        admin_ok(c, mailbox_json(&m));
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

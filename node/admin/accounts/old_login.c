@@ -13,13 +13,12 @@ enum { SHOWN_MAX = 100 };
 
 void admin_old_login_follow(struct admin_call *c)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_account a;
     struct store_view *v = admin_view_if_possible(c);
     if (!v)
         return;
-    if (old_login_find(v, admin_lower(arg(c, "address"), address), admin_now_ms(c), &a, NULL) &&
-        a.id != c->principal.account && access_manages(v, &c->principal, &a))
+    if (old_login_find(v, arg_lower(c, "address"), admin_now_ms(c), &a, NULL) && a.id != c->principal.account &&
+        access_manages(v, &c->principal, &a))
         json_object_set_new(c->request.args, "address", admin_text(a.address));
 }
 
@@ -99,7 +98,6 @@ static void old_login_set(struct admin_call *c, struct store_view *v, struct sli
 
 static void user_old_login(struct admin_call *c)
 {
-    char address[ADMIN_ADDRESS_MAX];
     int64_t until_ms = 0;
     bool off = admin_arg_bool(&c->request, "off");
     if (!admin_end_from_call(c, "until", admin_now_ms(c), &until_ms))
@@ -111,7 +109,7 @@ static void user_old_login(struct admin_call *c)
     struct store_view *v = admin_view(c);
     if (!v)
         return;
-    old_login_set(c, v, admin_lower(arg(c, "address"), address), until_ms);
+    old_login_set(c, v, arg_lower(c, "address"), until_ms);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

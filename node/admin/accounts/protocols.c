@@ -5,31 +5,20 @@
 #include "node/admin/logins/session.h"
 #include "store/domains.h"
 
-static bool is_for_domain(struct admin_call *c)
-{
-    return admin_arg_given(&c->request, "name");
-}
-
-static const char *owner_argument(struct admin_call *c)
-{
-    return is_for_domain(c) ? "name" : "address";
-}
-
 static void states_show(struct admin_call *c, json_t *data)
 {
     struct store_account a;
-    char lower[ADMIN_ADDRESS_MAX];
-    struct slice name = admin_lower(arg(c, owner_argument(c)), lower);
+    struct slice name = arg_lower(c, admin_owner_argument(c));
     json_t *rows = json_array();
     json_object_set_new(data, "protocols", rows);
     struct store_view *v = admin_view_if_possible(c);
     if (!v)
         return;
-    bool exists = is_for_domain(c) || store_account_find(v, name, &a) == 0;
+    bool exists = admin_is_for_domain(c) || store_account_find(v, name, &a) == 0;
     for (size_t i = 0; exists && protocol_switches[i]; i++) {
         const struct login_protocol *p = protocol_switches[i];
         struct protocol_state state =
-            is_for_domain(c) ? protocol_state_of_domain(v, name, p) : protocol_state_of_user(v, &a, p);
+            admin_is_for_domain(c) ? protocol_state_of_domain(v, name, p) : protocol_state_of_user(v, &a, p);
         json_array_append_new(rows, json_pack("{s:s, s:s, s:s}", "protocol", p->name, "state", state.off ? "off" : "on",
                                               "set_by", state.set_by));
     }
@@ -40,7 +29,7 @@ static bool exceptions_check(struct admin_call *c, uint64_t account)
 {
     struct store_account a;
     const char *refused = NULL;
-    if (c->principal.role == ROLE_ADMINISTRATOR || is_for_domain(c))
+    if (c->principal.role == ROLE_ADMINISTRATOR || admin_is_for_domain(c))
         return true;
     struct store_view *v = admin_view(c);
     if (!v)
@@ -65,7 +54,7 @@ static void protocols(struct admin_call *c)
     struct admin_scope scope;
     struct arena *arena = admin_arena(c);
     Merlion__Command command;
-    if (!admin_scope_find(c, owner_argument(c), is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope) ||
+    if (!admin_scope_find(c, admin_owner_argument(c), admin_is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope) ||
         !exceptions_check(c, scope.owner.account))
         return;
     Merlion__AttributesSet *set = attributes_command(arena, &command);
@@ -78,13 +67,13 @@ static void protocols(struct admin_call *c)
                                    slice_str(strcmp(value, "default") == 0 ? "" : value));
     }
     if (set->n_changes == 0) {
-        json_t *data = json_pack("{s:s}", owner_argument(c), arg(c, owner_argument(c)));
+        json_t *data = json_pack("{s:s}", admin_owner_argument(c), arg(c, admin_owner_argument(c)));
         states_show(c, data);
         admin_ok(c, data);
     } else {
         c->after = states_show;
         c->finish = admin_confirm_on_all;
-        admin_propose(c, &command, owner_argument(c), NULL);
+        admin_propose(c, &command, admin_owner_argument(c), NULL);
     }
 }
 

@@ -68,17 +68,12 @@ static struct slice policy_get(struct store_view *v, uint64_t account)
 
 static bool options_read(struct admin_call *c, struct room before, struct slice *name_r, struct slice *policy_r)
 {
-    struct buf policy = {0};
-    if (!display_name_parse(slice_str(arg(c, "name")), name_r)) {
-        admin_fail(c, ERR_INVALID, NULL, "the display name must be " DISPLAY_NAME_RULE);
-        return false;
-    }
-    if (!policy_update(before, c->request.args, &policy)) {
-        admin_fail(c, ERR_INVALID, NULL, "--capacity and --max-minutes must be at most %d", ROOM_NUMBER_MAX);
-        return false;
-    }
+    AUTO_BUF policy = {};
+    if (!display_name_parse(slice_str(arg(c, "name")), name_r))
+        return admin_refuse(c, ERR_INVALID, NULL, "the display name must be " DISPLAY_NAME_RULE);
+    if (!policy_update(before, c->request.args, &policy))
+        return admin_refuse(c, ERR_INVALID, NULL, "--capacity and --max-minutes must be at most %d", ROOM_NUMBER_MAX);
     *policy_r = arena_copy(admin_arena(c), buf_slice(&policy));
-    buf_close(&policy);
     return true;
 }
 
@@ -88,10 +83,8 @@ static bool room_find(struct admin_call *c, struct store_account *room_r, struct
     struct store_view *v = admin_view(c);
     if (!v)
         return false;
-    if (store_account_find(v, admin_lower(arg(c, "address"), address), room_r) != 0 || !room_get(v, room_r->id, NULL)) {
-        admin_fail(c, ERR_NOTFOUND, "see: mailctl room list", "no such room: %s", address);
-        return false;
-    }
+    if (store_account_find(v, admin_lower(arg(c, "address"), address), room_r) != 0 || !room_get(v, room_r->id, NULL))
+        return admin_refuse(c, ERR_NOTFOUND, "see: mailctl room list", "no such room: %s", address);
     *policy_r = policy_get(v, room_r->id);
     return true;
 }

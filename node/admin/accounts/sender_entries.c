@@ -47,7 +47,6 @@ struct edit {
     struct admin_call *call;
     struct store_view *view;
     struct admin_scope scope;
-    struct arena arena;
     Merlion__AttributesSet *set;
     struct buf name, value; /* value is empty for a removal */
     json_t *seen;           /* the canonical patterns */
@@ -60,24 +59,20 @@ static bool pattern_add(struct edit *e, const char *given)
     struct slice old;
     buf_set(&e->name, slice_str(SENDER_ENTRY_PREFIX));
     const char *expected = sender_pattern_read(given, &e->name);
-    if (expected) {
-        admin_fail(e->call, ERR_INVALID, "for example: eve@example.com, example.com or 192.0.2.0/24",
-                   "%.200s: expected %s", given, expected);
-        return false;
-    }
+    if (expected)
+        return admin_refuse(e->call, ERR_INVALID, "for example: eve@example.com, example.com or 192.0.2.0/24",
+                            "%.200s: expected %s", given, expected);
     sender_entry_respell(e->view, e->scope.owner, &e->name);
-    const char *name = arena_str(&e->arena, buf_slice(&e->name));
+    const char *name = arena_str(admin_arena(e->call), buf_slice(&e->name));
     bool exists = store_attribute_get(e->view, e->scope.owner, slice_str(name), &old) == 0;
-    if (!exists && buf_len(&e->value) == 0) {
-        admin_fail(e->call, ERR_NOTFOUND, "see: mailctl sender list; name a user or domain with --for",
-                   "no entry %s for %s", given, e->scope.name);
-        return false;
-    }
+    if (!exists && buf_len(&e->value) == 0)
+        return admin_refuse(e->call, ERR_NOTFOUND, "see: mailctl sender list; name a user or domain with --for",
+                            "no entry %s for %s", given, e->scope.name);
     if (json_object_get(e->seen, name))
         return true;
     json_object_set_new_nocheck(e->seen, name, json_true());
     e->added += !exists;
-    attributes_command_add(&e->arena, e->set, e->scope.owner, slice_str(name), buf_slice(&e->value));
+    attributes_command_add(admin_arena(e->call), e->set, e->scope.owner, slice_str(name), buf_slice(&e->value));
     return true;
 }
 
@@ -87,23 +82,18 @@ static bool changes_make(struct edit *e)
     const json_t *patterns = json_object_get(c->request.args, "senders");
     struct sender_entry entry = {action_of(c), slice_str(arg(c, "comment"))};
     uint32_t limit = store_attributes_max(e->scope.owner.kind) - OTHER_ATTRIBUTES;
-    if (json_array_size(patterns) > ATTRIBUTE_CHANGES_MAX) {
-        admin_fail(c, ERR_TOOBIG, "use mailctl apply for long lists", "at most %d senders at a time",
-                   ATTRIBUTE_CHANGES_MAX);
-        return false;
-    }
-    if (entry.action != ENTRY_ACTIONS && !sender_entry_write(entry, &e->value)) {
-        admin_fail(c, ERR_INVALID, "use one short line", "--comment: expected " SENDER_COMMENT_RULE);
-        return false;
-    }
+    if (json_array_size(patterns) > ATTRIBUTE_CHANGES_MAX)
+        return admin_refuse(c, ERR_TOOBIG, "use mailctl apply for long lists", "at most %d senders at a time",
+                            ATTRIBUTE_CHANGES_MAX);
+    if (entry.action != ENTRY_ACTIONS && !sender_entry_write(entry, &e->value))
+        return admin_refuse(c, ERR_INVALID, "use one short line", "--comment: expected " SENDER_COMMENT_RULE);
     for (size_t i = 0; i < json_array_size(patterns); i++)
         if (!pattern_add(e, json_string_value(json_array_get(patterns, i))))
             return false;
     if (e->added == 0 || store_attribute_count(e->view, e->scope.owner) + e->added <= limit)
         return true;
-    admin_fail(c, ERR_QUOTA, "remove some, or block whole domains", "%s can have about %u entries", e->scope.name,
-               limit);
-    return false;
+    return admin_refuse(c, ERR_QUOTA, "remove some, or block whole domains", "%s can have about %u entries",
+                        e->scope.name, limit);
 }
 
 static json_t *row_new(struct slice scope, struct slice name, struct slice value)
@@ -135,14 +125,13 @@ static void changes_show(struct admin_call *c, json_t *data)
     const json_t *patterns = json_object_get(c->request.args, "senders");
     json_t *rows = json_array();
     struct admin_scope scope;
-    struct err_detail ignored;
     struct buf name = {0};
     json_object_clear(data);
     json_object_set_new(data, "entries", rows);
     struct store_view *v = admin_view_if_possible(c);
     if (!v)
         return;
-    bool exists = admin_scope_parse(v, admin_arg_string(&c->request, "for"), SCOPE_ANY, &scope, &ignored) == 0;
+    bool exists = admin_scope_parse(v, admin_arg_string(&c->request, "for"), SCOPE_ANY, &scope, nullptr) == 0;
     for (size_t i = 0; exists && i < json_array_size(patterns); i++) {
         struct slice value;
         buf_set(&name, slice_str(SENDER_ENTRY_PREFIX));
@@ -171,17 +160,15 @@ static void change(struct admin_call *c)
     e.view = admin_scope_find(c, "for", SCOPE_ANY, &e.scope);
     if (!e.view)
         return;
-    e.set = attributes_command(&e.arena, &command);
+    e.set = attributes_command(admin_arena(c), &command);
     e.seen = json_object();
-    bool valid = changes_make(&e);
-    if (valid) {
+    if (changes_make(&e)) {
         c->after = changes_show;
         admin_propose(c, &command, "for", NULL);
     }
     json_decref(e.seen);
     buf_close(&e.name);
     buf_close(&e.value);
-    arena_close(&e.arena);
 }
 
 /* ---- list ---- */
@@ -254,9 +241,8 @@ static bool confined_owner_list(void *arg, struct attribute_owner owner, struct 
 static void confined_page_fill(struct page *p, const struct principal *principal, const json_t *cursor)
 {
     struct admin_scope last;
-    struct err_detail ignored;
     const char *name = json_string_value(json_array_get(cursor, 2));
-    if (name && admin_scope_parse(p->view, name, SCOPE_DOMAIN | SCOPE_USER, &last, &ignored) == 0 &&
+    if (name && admin_scope_parse(p->view, name, SCOPE_DOMAIN | SCOPE_USER, &last, nullptr) == 0 &&
         access_reaches(p->view, principal, slice_str(last.name))) {
         last.owner.name = slice_str(last.name);
         owner_continue(p, last.owner, json_slice_at(cursor, 3));

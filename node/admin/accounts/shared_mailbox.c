@@ -11,6 +11,7 @@
 #include "node/identity/auth/session_credential.h"
 #include "node/identity/sharing/room.h"
 #include "protocol/admin/display_name.h"
+#include "store/binary.h"
 
 #define MARK "1"
 
@@ -72,12 +73,10 @@ static int existing_check(struct admin_call *c, struct store_view *v, const stru
 
 static void lock(struct admin_call *c)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_view *v = admin_view(c);
     if (v)
-        admin_propose_first(c,
-                            lock_command(admin_arena(c), v, admin_lower(arg(c, "address"), address), ACCOUNT_NO_LOGIN),
-                            "address", share_members_add);
+        admin_propose_first(c, lock_command(admin_arena(c), v, arg_lower(c, "address"), ACCOUNT_NO_LOGIN), "address",
+                            share_members_add);
 }
 
 static void account_convert(struct admin_call *c, uint64_t account, struct slice name)
@@ -96,8 +95,7 @@ static void account_convert(struct admin_call *c, uint64_t account, struct slice
 const admin_command *shared_mailbox_command(struct admin_call *c, struct arena *a, struct slice name, struct slice room)
 {
     Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_USER_ADD);
-    Merlion__UserAdd *op = command->user_add = arena_alloc(a, sizeof *op);
-    merlion__user_add__init(op);
+    Merlion__UserAdd *op = command->user_add = PROTO_NEW(a, UserAdd, user_add);
     if (!text_check_argument(c, "address") || !admin_new_user_quota(c, &op->quota_bytes))
         return NULL;
     password_hash_unknown(c->password);

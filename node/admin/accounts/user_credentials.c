@@ -149,11 +149,10 @@ static void report(struct admin_call *c, json_t *data, bool only_api_tokens)
 
 void user_credentials_report(struct admin_call *c, json_t *data)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     names_append(&text, "Revoked the app passwords ", json_object_get(data, "revoked_app_passwords"));
     if (buf_len(&text))
         admin_note(data, json_sprintf("%.*s. Each device needs a new one.", (int)buf_len(&text), buf_slice(&text).p));
-    buf_close(&text);
     report(c, data, false);
 }
 

@@ -279,22 +279,15 @@ static bool arguments_check(struct admin_call *c, struct user_filter *filter_r)
     struct err_detail why;
     uint64_t limit = admin_arg_size(&c->request, "limit");
 
-    if (admin_arg_given(&c->request, "limit") && (limit == 0 || limit > LIMIT_MAX)) {
-        admin_fail(c, ERR_INVALID, "to list all users, omit --sort and --limit", "--limit must be 1 to %d", LIMIT_MAX);
-        return false;
-    }
-    if (strlen(arg(c, "search")) > SEARCH_MAX) {
-        admin_fail(c, ERR_INVALID, NULL, "--search must be at most %d bytes long", SEARCH_MAX);
-        return false;
-    }
-    if (admin_arg_bool(&c->request, "reverse") && !arg(c, "sort")[0]) {
-        admin_fail(c, ERR_INVALID, NULL, "--reverse requires --sort");
-        return false;
-    }
-    if (user_filter_init(filter_r, &c->request, admin_now_ms(c), &why)) {
-        admin_fail(c, ERR_INVALID, NULL, "%s", why.text);
-        return false;
-    }
+    if (admin_arg_given(&c->request, "limit") && (limit == 0 || limit > LIMIT_MAX))
+        return admin_refuse(c, ERR_INVALID, "to list all users, omit --sort and --limit", "--limit must be 1 to %d",
+                            LIMIT_MAX);
+    if (strlen(arg(c, "search")) > SEARCH_MAX)
+        return admin_refuse(c, ERR_INVALID, NULL, "--search must be at most %d bytes long", SEARCH_MAX);
+    if (admin_arg_bool(&c->request, "reverse") && !arg(c, "sort")[0])
+        return admin_refuse(c, ERR_INVALID, NULL, "--reverse requires --sort");
+    if (user_filter_init(filter_r, &c->request, admin_now_ms(c), &why))
+        return admin_refuse(c, ERR_INVALID, NULL, "%s", why.text);
     return admin_list_view(c) != NULL;
 }
 

@@ -41,14 +41,13 @@ json_t *user_references_find(struct admin_call *c)
 
 static json_t *meetings_scan(const struct admin_call *c)
 {
-    char address[ADMIN_ADDRESS_MAX];
     struct store_view *v;
     struct store_account a;
     if (store_view_open(c->host->services->store, &v) != 0)
         return NULL;
-    int rc = store_account_find(v, admin_lower(arg(c, "address"), address), &a);
+    const bool exists = admin_account_find(v, arg(c, "address"), &a);
     store_view_close(&v);
-    return rc ? NULL : leaver_meetings_list(c->host->services, a.id, false);
+    return exists ? leaver_meetings_list(c->host->services, a.id, false) : NULL;
 }
 
 json_t *user_meetings_find(struct admin_call *c)
@@ -111,29 +110,27 @@ ADMIN_COROUTINE(inherited_add)
 {
     const json_t *found = admin_read(c, c->host->services->compute, options_scan);
     json_t *inherits = json_object_get(c->answer, "inherits");
-    json_t *added = json_array(), *scripts = json_array();
+    json_auto_t *added = json_array(), *scripts = json_array();
     for (size_t i = 0; i < json_array_size(found) && json_array_size(inherits) < REFERRERS_MAX; i++) {
         const json_t *r = json_array_get(found, i);
         const char *kind = json_get_string(r, "kind");
         const char *name = json_get_string(r, "name");
         const char *detail = json_get_string(r, "detail");
-        json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name",
-                                  strcmp(kind, "script") ? json_string(name) : json_sprintf("%s of %s", detail, name));
+        json_auto_t *entry =
+            json_pack("{s:s, s:o}", "kind", kind, "name",
+                      strcmp(kind, "script") ? json_string(name) : json_sprintf("%s of %s", detail, name));
         if (!json_array_has(inherits, entry)) {
             json_array_append(inherits, entry);
             json_array_append(strcmp(kind, "script") ? added : scripts, entry);
         }
-        json_decref(entry);
     }
     admin_referrers_note(c->answer, added, "already names this address, which now means the new user");
     admin_referrers_note(c->answer, scripts,
                          "names this address. A redirect that was written for a previous owner does not "
                          "reach the new user");
-    json_decref(scripts);
     if (!found)
         admin_note(c->answer, json_string("This node could not check the settings, lists and Sieve scripts for the "
                                           "address: see mailctl user references."));
-    json_decref(added);
     admin_ok(c, c->answer);
 }
 
@@ -211,12 +208,10 @@ bool user_references_sweep_wait(struct admin_call *c, const char *address, const
 static bool is_returning(struct admin_call *c)
 {
     struct dormant d;
-    char address[ADMIN_ADDRESS_MAX];
     struct store_view *v = admin_is_member(c->host) ? admin_view_if_possible(c) : NULL;
     if (!v)
         return true;
-    return store_dormant_get(v, admin_lower(arg(c, "address"), address), clock_wall_ms(), &d) &&
-           d.state == DORMANT_RETURNING;
+    return store_dormant_get(v, arg_lower(c, "address"), clock_wall_ms(), &d) && d.state == DORMANT_RETURNING;
 }
 
 bool user_references_return_wait(struct admin_call *c)

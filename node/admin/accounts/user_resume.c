@@ -1,5 +1,4 @@
 /* mailctl user resume: lifts a suspension of sending, and releases the mail that it held. It can be repeated. Main loop. */
-#include "node/admin/common/account_fields.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/steps.h"
 

@@ -117,9 +117,8 @@ static void inherited_find(struct admin_call *c, json_t *data)
                         referrers_notes(found, "already points to this address: the new user receives its mail"));
     json_object_set_new(data, "inherits", found);
     referrers_dormant_report(c->host->services->store, &c->principal, arg(c, "address"), data);
-    char address[ADMIN_ADDRESS_MAX];
     struct store_view *v = admin_view_if_possible(c);
-    json_t *note = v ? removed_user_note(v, &c->principal, admin_lower(arg(c, "address"), address)) : NULL;
+    json_t *note = v ? removed_user_note(v, &c->principal, arg_lower(c, "address")) : NULL;
     if (note)
         admin_note(data, note);
 }
@@ -293,7 +292,6 @@ static bool logins_are_possible(struct admin_call *c)
 
 static void user_lock_now(struct admin_call *c)
 {
-    char address[ADMIN_ADDRESS_MAX];
     if (admin_arg_bool(&c->request, "only_sending") && !logins_are_possible(c))
         return;
     struct store_view *v = admin_view(c);
@@ -301,8 +299,8 @@ static void user_lock_now(struct admin_call *c)
         return;
     c->after = user_locked;
     c->finish = admin_confirm_on_all;
-    admin_propose(c, lock_command(admin_arena(c), v, admin_lower(arg(c, "address"), address), lock_wanted(c)),
-                  "address", "see: mailctl user list");
+    admin_propose(c, lock_command(admin_arena(c), v, arg_lower(c, "address"), lock_wanted(c)), "address",
+                  "see: mailctl user list");
 }
 
 static void user_lock_begin(struct admin_call *c)
@@ -323,8 +321,7 @@ static void user_lock(struct admin_call *c)
 static void user_unlock_now(struct admin_call *c)
 {
     struct store_account a;
-    char lower[ADMIN_ADDRESS_MAX];
-    const struct slice address = admin_lower(arg(c, "address"), lower);
+    const struct slice address = arg_lower(c, "address");
     const enum account_state left = admin_arg_bool(&c->request, "only_receiving")   ? ACCOUNT_NO_LOGIN
                                     : admin_arg_bool(&c->request, "except_sending") ? ACCOUNT_NO_SENDING
                                                                                     : ACCOUNT_ACTIVE;

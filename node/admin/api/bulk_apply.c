@@ -241,9 +241,7 @@ static int invalid_refuse(struct upload *u)
     buf_append(&text, lines, strcspn(lines, "\n"));
     if (n > 1)
         buf_printf(&text, " (and %" JSON_INTEGER_FORMAT " more)", n - 1);
-    buf_append_byte(&text, 0);
-    rc = api_error_set(u->co, ERR_INVALID, (const char *)buf_slice(&text).p,
-                       "nothing was changed; dry_run lists the errors");
+    rc = api_error_set(u->co, ERR_INVALID, buf_terminate(&text), "nothing was changed; dry_run lists the errors");
     return rc;
 }
 

@@ -74,7 +74,7 @@ static void message_begin(struct download *d, const json_t *row)
 
 static int piece_write(struct download *d, const json_t *row)
 {
-    struct buf data = {0};
+    AUTO_BUF data = {};
     if (!json_is_string(json_object_get(row, "data")))
         return err_set(&d->error, ERR_CORRUPT, "no reachable node has the body of a message");
     if (json_get_u64(row, "size") > ZIP_ENTRY_MAX)
@@ -83,7 +83,6 @@ static int piece_write(struct download *d, const json_t *row)
         message_begin(d, row);
     ENSURE(base64_decode(json_get_slice(row, "data"), SIZE_MAX, &data) == 0);
     zip_entry_write(&d->zip, buf_slice(&data), &d->out);
-    buf_close(&data);
     if (d->zip.size == json_get_u64(row, "size")) {
         file_end(d);
         d->uid++;
@@ -241,12 +240,11 @@ static int archive_send(struct download *d)
 
 static void file_name_add(struct http_call *call, struct slice address)
 {
-    char *name = mem_strndup(address);
+    AUTO_FREE char *name = mem_strndup(address);
     for (char *c = name; *c; c++)
         if (!isalnum((unsigned char)*c) && !strchr("@.-+", *c))
             *c = '_';
     http_call_add_header(call, "Content-Disposition", "attachment; filename=\"%s.zip\"", name);
-    mem_free(name);
 }
 
 static void response_begin(struct download *d, json_t *data)

@@ -1,5 +1,6 @@
 /* The steps of an API request: find its target, authenticate, read a large body, decode the arguments, run. The body is
  * parsed only after authentication. */
+#include "base/json.h"
 #include "node/admin/audit.h"
 #include "node/admin/api/coroutine.h"
 #include "node/admin/api/request.h"
@@ -19,9 +20,9 @@ static int json_decode(const struct api_target *t, struct slice body, json_t *ar
     if (rc || !t->endpoint || !t->endpoint->request_schema)
         return rc;
     json_auto_t *schema = route_schema_load(t->endpoint->request_schema);
-    for (void *at = json_object_iter(args); at; at = json_object_iter_next(args, at))
-        if (admin_path_has_parameter(t->path, json_object_iter_key(at)))
-            json_object_set_new(json_object_get(schema, "properties"), json_object_iter_key(at), json_object());
+    JSON_EACH_MEMBER(key, value, args)
+        if (admin_path_has_parameter(t->path, key))
+            json_object_set_new(json_object_get(schema, "properties"), key, json_object());
     rc = route_args_check_members(schema, args, e);
     return rc;
 }

@@ -44,7 +44,7 @@ static struct store_view *view_open(struct api_request *r)
 /* A domain that is not local looks like one without branding. */
 static void branding_show(struct api_request *r)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_view *v = view_open(r);
     if (!v)
         return;
@@ -58,7 +58,6 @@ static void branding_show(struct api_request *r)
     json_t *data = json_pack("{s:o?, s:o?, s:b}", "company", company.n ? admin_text(company) : NULL, "logo", path,
                              "oidc", oidc_config_has_client(attribute_of(v, domain, ATTRIBUTE_OIDC)));
     store_view_close(&v);
-    arena_close(&arena);
     api_respond(r, 200, data);
 }
 

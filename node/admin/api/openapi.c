@@ -1,6 +1,7 @@
 /* The API's OpenAPI 3.1 document, generated from the tables of verbs, routes and endpoints. */
 #include "node/admin/api/openapi.h"
 
+#include "base/json.h"
 #include "node/identity/access/access.h"
 #include "node/admin/api/request.h"
 #include "protocol/admin/loss.h"
@@ -61,9 +62,8 @@ static void body_set(json_t *operation, const char *type, json_t *schema)
 
 static bool is_required(json_t *schema, const char *name)
 {
-    json_t *required = json_object_get(schema, "required");
-    for (size_t i = 0; i < json_array_size(required); i++)
-        if (strcmp(json_string_value(json_array_get(required, i)), name) == 0)
+    JSON_EACH(item, json_object_get(schema, "required"))
+        if (strcmp(json_string_value(item), name) == 0)
             return true;
     return false;
 }
@@ -74,10 +74,9 @@ static void arguments_set(json_t *operation, const struct api_target *t, json_t 
     json_t *properties = json_object_get(schema, "properties");
     bool is_form = t->endpoint && t->endpoint->takes_form;
     if (!admin_method_has_body(t->method)) {
-        for (void *at = json_object_iter(properties); at; at = json_object_iter_next(properties, at)) {
-            const char *name = json_object_iter_key(at);
+        JSON_EACH_MEMBER(name, value, properties) {
             if (!admin_path_has_parameter(t->path, name))
-                parameter_add(operation, t, name, is_required(schema, name), json_object_iter_value(at));
+                parameter_add(operation, t, name, is_required(schema, name), value);
         }
     } else if (t->endpoint || json_object_size(properties) > 0) {
         body_set(operation, is_form ? "application/x-www-form-urlencoded" : "application/json", schema);
@@ -122,12 +121,11 @@ static void verb_describe(json_t *operation, const struct api_target *t)
     arguments_set(operation, t, body);
     json_object_set_new(operation, "summary",
                         t->show_only ? json_sprintf("Show what `%s` has set", verb->name) : json_string(verb->summary));
-    struct buf about = {0};
+    AUTO_BUF about = {};
     buf_append_slice(&about, slice_str(verb->about));
     admin_loss_write(verb, buf_len(&about) ? "\n\n" : "", "", &about);
     if (!t->show_only && buf_len(&about) > 0)
         json_object_set_new(operation, "description", admin_text(buf_slice(&about)));
-    buf_close(&about);
     json_object_set_new(json_object_get(operation, "responses"), "200",
                         json_pack("{s:s, s:{s:{s:o}, s:{s:{s:s}}}}", "description", "The result.", "content",
                                   "application/json", "schema", result_schema(t->route), "text/event-stream", "schema",

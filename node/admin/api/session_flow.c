@@ -188,9 +188,8 @@ static bool has_role(const struct api_request *r, uint64_t account)
 {
     AUTO_VIEW v = nullptr;
     struct principal p;
-    if (store_view_open(r->host->services->store, &v) != 0)
-        return false;
-    return principal_of_account(v, account, &p) == 0 && p.role != ROLE_USER;
+    return store_view_open(r->host->services->store, &v) == 0 && principal_of_account(v, account, &p) == 0 &&
+           p.role != ROLE_USER;
 }
 
 void session_login_prepare(struct session_flow *f, uint64_t account, bool oidc)
@@ -253,8 +252,7 @@ static void session_commit(struct session_flow *f)
         cookie_set(f, found ? account.address : SLICE_LITERAL(""));
     if (found)
         audit(f, account.address);
-    if (v)
-        store_view_close(&v);
+    store_view_close(&v);
 }
 
 static void written(struct task *t)

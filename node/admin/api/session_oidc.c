@@ -2,6 +2,7 @@
  *
  * What the callback needs travels in a sealed cookie, so any node can take it, and only from the browser that began. Each domain has
  * its own redirect URI, so that one domain's provider cannot obtain the codes of another's (RFC 9700 4.4.2.2). */
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/log.h"
 #include "node/identity/directory/directory.h"
@@ -52,7 +53,7 @@ struct oidc_flow {
 
 static void attempt_set(struct api_request *r, const struct attempt *a)
 {
-    struct buf plain = {0};
+    AUTO_SECRET plain = {};
     AUTO_BUF sealed = {};
     AUTO_BUF text = {};
     buf_put_bytes(&plain, slice_str(a->state));
@@ -67,7 +68,6 @@ static void attempt_set(struct api_request *r, const struct attempt *a)
     base64url_encode(buf_slice(&sealed), &text);
     http_call_add_header(r->call, "Set-Cookie", ATTEMPT_COOKIE "=%.*s; Max-Age=%d" ATTEMPT_COOKIE_ATTRIBUTES,
                          (int)buf_len(&text), (const char *)buf_slice(&text).p, ATTEMPT_LIFETIME_S);
-    buf_wipe(&plain);
 }
 
 static void text_read(struct reader *in, char *out, size_t size)
@@ -78,7 +78,7 @@ static void text_read(struct reader *in, char *out, size_t size)
 static bool attempt_get(const struct api_request *r, struct attempt *a)
 {
     AUTO_BUF sealed = {};
-    struct buf plain = {0};
+    AUTO_SECRET plain = {};
     int rc = base64url_decode(session_cookie_value(r->call, ATTEMPT_COOKIE), ATTEMPT_BYTES_MAX, &sealed);
     if (rc == 0)
         rc = replication_open(r->host->services->replication, SLICE_LITERAL(SEAL_NAME), buf_slice(&sealed), &plain);
@@ -91,7 +91,6 @@ static bool attempt_get(const struct api_request *r, struct attempt *a)
     a->begun_s = (int64_t)read_u64(&in);
     a->account = read_u64(&in);
     a->login = read_u64(&in);
-    buf_wipe(&plain);
     return !in.failed;
 }
 

@@ -13,9 +13,8 @@ static bool uses_directory(const struct api_request *r, uint64_t account)
 {
     AUTO_VIEW v = nullptr;
     struct store_account a;
-    if (store_view_open(r->host->services->store, &v) != 0)
-        return false;
-    return store_account_get(v, account, &a) == 0 && account_uses_directory(v, &a, NULL);
+    return store_view_open(r->host->services->store, &v) == 0 && store_account_get(v, account, &a) == 0 &&
+           account_uses_directory(v, &a, NULL);
 }
 
 static void directory_refuse(struct api_request *r)

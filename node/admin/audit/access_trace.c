@@ -1,5 +1,6 @@
 #include "node/admin/audit/access_trace.h"
 
+#include "base/auto.h"
 #include "node/identity/access/access_walk.h"
 #include "node/core/runtime/address.h"
 #include "store/sieve.h"
@@ -251,7 +252,7 @@ static bool has_terms(const struct note_view *v, const struct keys *terms, size_
 void access_trace_match(struct access_trace *t, const struct trail_step *steps, size_t n, const struct keys *terms,
                         size_t term_n)
 {
-    struct keys found = {0};
+    AUTO(keys) found = {};
     struct trail_step redacted;
     for (size_t i = 0; i < n; i++)
         if (access_trace_redact(t, &steps[i], &redacted) && has_terms(&redacted.note, terms, term_n))
@@ -259,7 +260,6 @@ void access_trace_match(struct access_trace *t, const struct trail_step *steps, 
     for (size_t i = 0; i < n; i++)
         if (has_terms(&steps[i].note, terms, term_n) && !keys_has(&found, transaction_of(&steps[i].note)))
             keys_add(&t->guessed, transaction_of(&steps[i].note));
-    keys_close(&found);
 }
 
 bool access_trace_is_guessed(const struct access_trace *t, const struct trail_step *step)

@@ -1,5 +1,6 @@
 #include "node/admin/audit/query.h"
 
+#include "base/auto.h"
 #include "node/identity/access/access.h"
 #include "node/admin/audit/records.h"
 #include "node/admin/refusal.h"
@@ -89,15 +90,12 @@ static json_t *row_of(const struct audit_query *q, struct store_view *v, const s
 {
     bool is_user = names_user(r->who);
     bool is_known = actor_is_known(q, v, r);
-    char *outcome = mem_strndup(r->outcome);
-    json_t *row =
-        json_pack("{s:I, s:o, s:o, s:o, s:o, s:o}", "time_ms", (json_int_t)r->time_ms, "node", node, "who",
-                  admin_text(is_known || !is_user ? r->who : SLICE_LITERAL("(outside your domains)")), "command",
-                  admin_text(audit_shows_detail(q->principal) ? audit_whole_command(r) : r->command), "outcome",
-                  admin_text(slice_str(admin_refusal_text(outcome))), "client",
-                  admin_text(is_known ? r->client : SLICE_LITERAL("")));
-    mem_free(outcome);
-    return row;
+    AUTO_FREE char *outcome = mem_strndup(r->outcome);
+    return json_pack("{s:I, s:o, s:o, s:o, s:o, s:o}", "time_ms", (json_int_t)r->time_ms, "node", node, "who",
+                     admin_text(is_known || !is_user ? r->who : SLICE_LITERAL("(outside your domains)")), "command",
+                     admin_text(audit_shows_detail(q->principal) ? audit_whole_command(r) : r->command), "outcome",
+                     admin_text(slice_str(admin_refusal_text(outcome))), "client",
+                     admin_text(is_known ? r->client : SLICE_LITERAL("")));
 }
 
 /* ---- the newest operations ---- */
@@ -190,7 +188,7 @@ bool audit_query_step(struct audit_query *q, struct store_view *v)
 
 void audit_query_note(struct audit_query *q, struct store_view *v, const struct trail_step *note)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct audit_record r;
     if (store_audit_covers(v, audit_note_id(&note->note), note->note.time_ms))
         return;
@@ -198,7 +196,6 @@ void audit_query_note(struct audit_query *q, struct store_view *v, const struct 
     r.seq = note->order | UINT64_C(1) << 63; /* after all that are replicated */
     if (matches(q, v, &r))
         match_add(q, v, &r, admin_node_name(v, note->node));
-    arena_close(&arena);
 }
 
 json_t *audit_query_rows(struct audit_query *q, bool *more_r)

@@ -1,14 +1,11 @@
 #include "node/admin/audit/steps.h"
 
 #include "base/utc.h"
-#include "node/admin/admin.h"
 #include "node/admin/audit/access_trace.h"
 #include "protocol/backend.h"
 #include "protocol/smtp/client.h"
 #include "store/domain_place.h"
 #include "store/moved_account.h"
-
-#include <stdio.h>
 
 enum {
     OCTETS_MAX =
@@ -139,11 +136,6 @@ static void recipients_say(const struct note_view *v, struct buf *out)
         buf_printf(out, " and %u more", n - NAMED_MAX);
 }
 
-static void status_say(uint64_t status, struct buf *out)
-{
-    buf_append_str(out, err_text(-(int)status));
-}
-
 static void origin_rows(struct rows *r, const struct trail_step *s)
 {
     const struct note_view *v = &s->note;
@@ -195,7 +187,7 @@ static void delivered_row(struct rows *r, const struct trail_step *s, uint64_t a
         return;
     }
     if (refused)
-        status_say(end->number, &what);
+        buf_append_str(&what, err_text(-(int)end->number));
     else if (repeated)
         buf_append_str(&what, "duplicate suppressed: the sender got no reply and retried");
     else
@@ -234,7 +226,7 @@ static void mail_rows(struct rows *r, const struct trail_step *s)
         } else if (f.tag == NOTE_STATUS) {
             struct buf who = {0}, what = {0};
             who_say(&s->note, NOTE_FROM, &who);
-            status_say(f.number, &what);
+            buf_append_str(&what, err_text(-(int)f.number));
             row_add(r, s, NULL, "not stored", &who, &what);
         }
     }
@@ -469,7 +461,7 @@ void steps_gaps_say(const struct trail *t, struct store_view *v, json_t *notes)
             continue;
         }
         struct buf text = {0};
-        json_t *node = admin_node_name(v, gaps[i].node);
+        json_auto_t *node = admin_node_name(v, gaps[i].node);
         buf_append_str(&text, json_string_value(node));
         buf_append_str(&text, " wrote no trace records from ");
         time_say(gaps[i].first_ms, &text);
@@ -477,7 +469,6 @@ void steps_gaps_say(const struct trail *t, struct store_view *v, json_t *notes)
         time_say(gaps[i].last_ms, &text);
         buf_append_str(&text, " because its disk was full: its actions and rejections in that period are not shown.");
         json_array_append_new(notes, text_json(&text));
-        json_decref(node);
     }
 }
 

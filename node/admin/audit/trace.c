@@ -9,8 +9,6 @@
 #include "protocol/admin/result.h"
 #include "store/ownership.h"
 
-#include <stdio.h>
-
 enum { WAIT_MS = 20000, WORDS_MAX = SEARCH_TERMS_MAX, TRAILS = 0x7261 /* one thread for all */ };
 
 struct trace_flow {
@@ -70,23 +68,20 @@ static void word_add(struct trace_flow *f, struct store_view *v, const char *tex
 
 static uint64_t inbox_find(void *arg, uint64_t account)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_mailbox m;
     if (store_view_open(arg, &v))
         return 0;
-    uint64_t id = store_mailbox_find(v, account, SLICE_LITERAL("INBOX"), &m) ? 0 : m.id;
-    store_view_close(&v);
-    return id;
+    return store_mailbox_find(v, account, SLICE_LITERAL("INBOX"), &m) ? 0 : m.id;
 }
 
 static void next_write(struct trace_flow *f)
 {
-    struct search_query q;
+    AUTO(search_query) q;
     buf_clear(&f->question.ask);
     f->again = trail_next(f->trail, &q);
     if (f->again)
         search_query_write(&q, &f->question.ask);
-    search_query_close(&q);
 }
 
 static void answers_read(struct compute_job *job)

@@ -1,6 +1,7 @@
 /* mailctl apply, user import and export. What a file declares comes in pieces over one connection, which keeps it until it is done. */
 #include "node/admin/bulk/apply.h"
 
+#include "base/json.h"
 #include "base/utf8.h"
 #include "node/admin/accounts/rooms.h"
 #include "node/admin/bulk/apply_import.h"
@@ -157,10 +158,10 @@ static json_t *question(const struct apply *a)
     removal_add(&b, a->prune || a->prune_users ? a->changes[APPLY_SHARE_END].n : 0, "share", "shares");
     removal_add(&b, a->changes[APPLY_DOMAIN_ALIAS_REMOVE].n, "domain alias", "domain aliases");
     removal_add(&b, a->changes[APPLY_DOMAIN_REMOVE].n, "domain", "domains");
-    for (void *at = json_object_iter(a->pruned); at; at = json_object_iter_next(a->pruned, at)) {
+    JSON_EACH_MEMBER(key, value, a->pruned) {
         char plural[64];
-        snprintf(plural, sizeof plural, "%ss", json_object_iter_key(at));
-        removal_add(&b, (size_t)json_integer_value(json_object_iter_value(at)), json_object_iter_key(at), plural);
+        snprintf(plural, sizeof plural, "%ss", key);
+        removal_add(&b, (size_t)json_integer_value(value), key, plural);
     }
     if (a->released)
         buf_printf(&b, "%s the legal hold on %zu %s", buf_len(&b) ? ", and release" : "Release", a->released,

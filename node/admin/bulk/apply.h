@@ -134,6 +134,7 @@ void apply_free(struct apply *a); /* wipes passwords; NULL is fine */
 
 /* "FILE:12: …" into errors. */
 void apply_wrong(struct apply *a, unsigned line, const char *format, ...) __attribute__((format(printf, 3, 4)));
+#define apply_refuse(...) (apply_wrong(__VA_ARGS__), false) /* the same as an expression that is false */
 /* The same for an error that programs tell apart by its code. name: the address or domain that it is about. */
 void apply_wrong_coded(struct apply *a, unsigned line, const char *code, const char *name, const char *format, ...)
     __attribute__((format(printf, 5, 6)));

@@ -1,6 +1,7 @@
 #include "node/admin/bulk/apply_attributes.h"
 
 #include "base/arena_take.h"
+#include "base/json.h"
 #include "base/json_string.h"
 #include "node/admin/bulk/apply_record.h"
 #include "node/admin/bulk/apply_type.h"
@@ -62,16 +63,13 @@ void apply_cluster_take(struct apply *a, unsigned line, json_t *object)
     }
     a->cluster = arena_alloc(&a->arena, sizeof *a->cluster);
     *a->cluster = (struct apply_item){.kind = APPLY_KINDS, .line = line, .name = "cluster"};
-    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
-        const char *name = json_object_iter_key(at);
+    JSON_EACH_MEMBER(name, value, object) {
         AUTO_BUF known = {};
         if (strcmp(name, "cluster") == 0) {
-            if (!json_is_true(json_object_iter_value(at)))
+            if (!json_is_true(value))
                 apply_wrong(a, line, "cluster: expected true");
-        } else if (!apply_attribute_take(a, a->cluster, name, json_object_iter_value(at), &known)) {
-            buf_append_byte(&known, 0);
-            apply_wrong(a, line, "unknown cluster field \"%s\"; valid fields: %s", name,
-                        (const char *)buf_slice(&known).p);
+        } else if (!apply_attribute_take(a, a->cluster, name, value, &known)) {
+            apply_wrong(a, line, "unknown cluster field \"%s\"; valid fields: %s", name, buf_terminate(&known));
         }
     }
 }
@@ -106,21 +104,19 @@ static bool wanted_add(struct field_plan *p, const char *entry, const json_t *gi
         expected = f->value_read(given, &value);
     if (!expected && (buf_len(&name) > ATTRIBUTE_NAME_MAX || buf_len(&value) > ATTRIBUTE_VALUE_MAX))
         expected = "a shorter value";
-    buf_append_byte(&name, 0);
     if (expected)
         apply_wrong(p->a, p->item->line, "%s: %s: %.200s%sexpected %s", p->item->name, f->name, entry ? entry : "",
                     entry ? ": " : "", expected);
     else if (buf_len(&value))
-        json_object_set_new_nocheck(p->wanted, (const char *)buf_slice(&name).p,
+        json_object_set_new_nocheck(p->wanted, buf_terminate(&name),
                                     json_stringn_nocheck((const char *)buf_slice(&value).p, buf_len(&value)));
     return !expected;
 }
 
 static bool form_refuse(struct field_plan *p)
 {
-    apply_wrong(p->a, p->item->line, "%s: %s: expected %s", p->item->name, p->field->name,
-                p->field->value_read ? "an object" : "a list of strings");
-    return false;
+    return apply_refuse(p->a, p->item->line, "%s: %s: expected %s", p->item->name, p->field->name,
+                        p->field->value_read ? "an object" : "a list of strings");
 }
 
 static bool wanted_read(struct field_plan *p, json_t *given)
@@ -135,13 +131,13 @@ static bool wanted_read(struct field_plan *p, json_t *given)
         if (entry ? !wanted_add(p, entry, NULL) : !form_refuse(p))
             return false;
     }
-    for (void *at = json_object_iter(given); at; at = json_object_iter_next(given, at))
-        if (!wanted_add(p, json_object_iter_key(at), json_object_iter_value(at)))
+    JSON_EACH_MEMBER(key, value, given)
+        if (!wanted_add(p, key, value))
             return false;
     if (f->entries_max == 0 || json_object_size(p->wanted) <= f->entries_max)
         return true;
-    apply_wrong(p->a, p->item->line, "%s: %s: expected at most %u entries", p->item->name, f->name, f->entries_max);
-    return false;
+    return apply_refuse(p->a, p->item->line, "%s: %s: expected at most %u entries", p->item->name, f->name,
+                        f->entries_max);
 }
 
 /* ---- its difference from the state ---- */
@@ -191,32 +187,29 @@ static void edit_add(struct field_plan *p, struct slice name, struct slice prese
 static bool stored_compare(void *arg, struct slice name, struct slice value)
 {
     struct field_plan *p = arg;
-    char *key = mem_strndup(name);
+    AUTO_FREE char *key = mem_strndup(name);
     const json_t *wanted = json_object_get(p->wanted, key);
     if (!wanted)
         edit_add(p, name, value, SLICE_LITERAL(""));
     else if (slice_eq(json_slice(wanted), value))
         json_object_del(p->wanted, key);
-    mem_free(key);
     return true;
 }
 
 static void edits_find(struct field_plan *p, struct store_view *v)
 {
     struct admin_scope scope;
-    struct err_detail e;
     struct slice value;
     struct slice attribute = slice_str(p->field->attribute);
-    bool exists = admin_scope_parse(v, p->item->name, kinds[p->item->kind].scope, &scope, &e) == 0;
+    bool exists = admin_scope_parse(v, p->item->name, kinds[p->item->kind].scope, &scope, nullptr) == 0;
     p->has_values = json_object_size(p->wanted) > 0;
     if (exists && p->field->entry_read)
         store_attribute_each(v, scope.owner, attribute, SLICE_LITERAL(""), stored_compare, p);
     else if (exists && store_attribute_get(v, scope.owner, attribute, &value) == 0)
         stored_compare(p, attribute, value);
-    for (void *at = json_object_iter(p->wanted); at; at = json_object_iter_next(p->wanted, at))
-        edit_add(p, slice_str(json_object_iter_key(at)),
-                 exists ? attribute_value(v, scope.owner, json_object_iter_key(at)) : SLICE_LITERAL(""),
-                 json_slice(json_object_iter_value(at)));
+    JSON_EACH_MEMBER(key, given_value, p->wanted)
+        edit_add(p, slice_str(key), exists ? attribute_value(v, scope.owner, key) : SLICE_LITERAL(""),
+                 json_slice(given_value));
     const struct edit *edits = (const struct edit *)buf_slice(&p->edits).p;
     for (size_t i = 0; exists && i < buf_slice(&p->edits).n / sizeof *edits; i++)
         preview_attribute(&p->a->preview, &(struct attribute_edit){scope.owner, edits[i].name, edits[i].value});
@@ -235,8 +228,7 @@ static Merlion__Command *chunk_command(const struct apply_change *change, struct
 {
     const struct chunk *chunk = change->data;
     struct admin_scope scope;
-    struct err_detail e;
-    if (admin_scope_parse(v, change->subject, chunk->scope, &scope, &e))
+    if (admin_scope_parse(v, change->subject, chunk->scope, &scope, nullptr))
         return NULL;
     Merlion__Command *command = arena_alloc(arena, sizeof *command);
     Merlion__AttributesSet *set = attributes_command(arena, command);

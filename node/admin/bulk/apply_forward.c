@@ -42,10 +42,9 @@ static bool new_targets_check(struct apply *a, struct store_view *v, const struc
 {
     while (wanted.n > 0) {
         const char *target = forward_target_next(&wanted);
-        if (!admin_targets_have(is, slice_str(target)) && !apply_address_accepts(a, v, target)) {
-            apply_wrong(a, line->number, "%s: the target %s is not an existing user or alias", line->name, target);
-            return false;
-        }
+        if (!admin_targets_have(is, slice_str(target)) && !apply_address_accepts(a, v, target))
+            return apply_refuse(a, line->number, "%s: the target %s is not an existing user or alias", line->name,
+                                target);
     }
     return true;
 }

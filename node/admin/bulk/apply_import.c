@@ -19,8 +19,8 @@ bool apply_import_line_check(struct apply *a, unsigned line, json_t *object)
 
     if (json_object_get(object, names[0]) && members_count(object, names) == json_object_size(object))
         return true;
-    apply_wrong(a, line, "expected a user with name, password, hash, quota and aliases, or an alias with targets");
-    return false;
+    return apply_refuse(a, line,
+                        "expected a user with name, password, hash, quota and aliases, or an alias with targets");
 }
 
 void apply_import_reach_check(struct apply *a, struct store_view *v)

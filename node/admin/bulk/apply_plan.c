@@ -151,10 +151,8 @@ static bool is_elsewhere(struct planning *p, const char *address)
 static bool domain_checked(struct planning *p, const struct apply_item *i)
 {
     struct slice domain = address_domain(slice_str(i->name));
-    if (is_domain_alias(p, domain)) {
-        apply_wrong(p->a, i->line, "%s: the domain is an alias; use its primary domain", i->name);
-        return false;
-    }
+    if (is_domain_alias(p, domain))
+        return apply_refuse(p->a, i->line, "%s: the domain is an alias; use its primary domain", i->name);
     if (is_ours(p, domain))
         return true;
     apply_wrong_coded(p->a, i->line, "unknown-domain", i->name,
@@ -210,10 +208,9 @@ static void domain_plan(struct planning *p, struct apply_item *i)
 
 static const char *size_text(uint64_t n, char out[24])
 {
-    struct buf b = {0};
+    AUTO_BUF b = {};
     size_write(n, &b);
     snprintf(out, 24, "%.*s", (int)buf_len(&b), (const char *)buf_slice(&b).p);
-    buf_close(&b);
     return n ? out : "none";
 }
 
@@ -234,12 +231,11 @@ static const char *kept_text(int days, bool held, char out[48])
 
 static void dormant_show(struct planning *p, const struct apply_item *i)
 {
-    json_t *notes = referrers_dormant_notes(p->v, p->a->importer, i->name);
+    json_auto_t *notes = referrers_dormant_notes(p->v, p->a->importer, i->name);
     if (store_revocations(p->v, slice_str(i->name)).password) /* only a removed user's address is worth the search */
         json_array_append_new(notes, removed_user_note(p->v, p->a->importer, slice_str(i->name)));
     for (size_t n = 0; n < json_array_size(notes); n++)
         buf_printf(&p->a->shown, "  %s\n", json_string_value(json_array_get(notes, n)));
-    json_decref(notes);
 }
 
 static void user_add_plan(struct planning *p, struct apply_item *i)
@@ -399,16 +395,13 @@ static bool is_everyone(const struct apply_item *i, struct slice target)
 
 static bool targets_checked(struct planning *p, const struct apply_item *i)
 {
-    if (i->target_n == 0 && p->a->importer) {
-        apply_wrong(p->a, i->line, "%s: an alias must have 1 to 1000 targets", i->name);
-        return false;
-    }
+    if (i->target_n == 0 && p->a->importer)
+        return apply_refuse(p->a, i->line, "%s: an alias must have 1 to 1000 targets", i->name);
     for (unsigned t = 0; t < i->target_n; t++)
         if (!is_delivered(p, i->targets[t], true) && !is_elsewhere(p, i->targets[t]) &&
-            !is_everyone(i, slice_str(i->targets[t]))) {
-            apply_wrong(p->a, i->line, "%s: the target %s is not an existing user or alias", i->name, i->targets[t]);
-            return false;
-        }
+            !is_everyone(i, slice_str(i->targets[t])))
+            return apply_refuse(p->a, i->line, "%s: the target %s is not an existing user or alias", i->name,
+                                i->targets[t]);
     return true;
 }
 

@@ -22,14 +22,14 @@ static void sender_convert(struct apply *a, struct store_view *v, const struct r
                            const struct route_pool_line *line)
 {
     const struct slice key = slice_str(line->key), domain = domain_part(key);
-    struct buf name = {}, unused = {};
+    AUTO_BUF name = {}, unused = {};
     buf_append_slice(&name, slice_first(key, key.n - domain.n));
     buf_append_slice(&name, apply_domain_primary(a, v, domain));
     const char *pool = route_pool_of(r, buf_slice(&name));
     const bool is_domain = line->key[0] == '@';
     struct apply_item *i =
         apply_find(a, is_domain ? APPLY_DOMAIN : APPLY_USER, slice_from(buf_slice(&name), is_domain));
-    json_t *value = json_string(pool ? pool : line->pool);
+    json_auto_t *value = json_string(pool ? pool : line->pool);
     if (!i || strcmp(json_string_value(value), line->pool) != 0) {
         buf_printf(&a->shown,
                    "  " OLD_SOURCES_SETTING ": %s is ignored: the file has no such %s; use mailctl pool assign\n",
@@ -38,9 +38,6 @@ static void sender_convert(struct apply *a, struct store_view *v, const struct r
     } else if (!json_object_get(i->attributes, "pool")) {
         apply_attribute_take(a, i, "pool", value, &unused);
     }
-    json_decref(value);
-    buf_close(&name);
-    buf_close(&unused);
 }
 
 /* The item then is a line for queue.pools. An unchanged value that is still stored needs no conversion. */
@@ -49,8 +46,8 @@ static void sources_convert(struct apply *a, struct store_view *v, struct apply_
     const struct route_pool_line *line;
     const struct slice pools = setting_value(v, SETTING_QUEUE_POOLS);
     const struct slice sources = slice_eq(slice_str(i->value), pools_old_sources(v)) ? NONE : slice_str(i->value);
-    struct routes *r = pools_parse(NONE, pools, sources);
-    struct buf merged = {};
+    AUTO_ROUTES r = pools_parse(NONE, pools, sources);
+    AUTO_BUF merged = {};
     if (!r)
         apply_wrong(a, i->line,
                     OLD_SOURCES_SETTING ": expected lines of \"@domain ADDRESS\" or \"user@domain ADDRESS\"");
@@ -60,8 +57,6 @@ static void sources_convert(struct apply *a, struct store_view *v, struct apply_
     pools_merge(pools, r ? sources : NONE, false, &merged);
     i->name = setting_name(SETTING_QUEUE_POOLS);
     i->value = arena_str(&a->arena, buf_slice(&merged));
-    buf_close(&merged);
-    routes_free(&r);
 }
 
 static void assignment_check(struct apply *a, struct store_view *v, const struct routes *r, const struct apply_item *i)
@@ -83,8 +78,7 @@ void apply_pools_prepare(struct apply *a, struct store_view *v)
     if (old)
         sources_convert(a, v, old);
     pools = pools ? pools : old;
-    struct routes *r = pools_parse(NONE, pools ? slice_str(pools->value) : setting_value(v, SETTING_QUEUE_POOLS), NONE);
+    AUTO_ROUTES r = pools_parse(NONE, pools ? slice_str(pools->value) : setting_value(v, SETTING_QUEUE_POOLS), NONE);
     for (size_t n = 0; r && n < a->items.n; n++)
         assignment_check(a, v, r, a->items.at[n]);
-    routes_free(&r);
 }

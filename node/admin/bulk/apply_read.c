@@ -265,12 +265,11 @@ static bool name_take(struct apply *a, struct apply_item *i, const json_t *value
 
 static bool field_take(struct apply *a, struct apply_item *i, const char *name, const json_t *value)
 {
-    struct buf known = {0};
+    AUTO_BUF known = {};
     for (size_t f = 0; f < FIELD_N; f++) {
         if (fields[f].kind != i->kind)
             continue;
         if (strcmp(fields[f].name, name) == 0) {
-            buf_close(&known);
             const char *wanted = fields[f].take(a, i, value);
             if (wanted)
                 apply_wrong(a, i->line, "%s: %s: expected %s", i->name, name, wanted);
@@ -278,24 +277,17 @@ static bool field_take(struct apply *a, struct apply_item *i, const char *name, 
         }
         buf_printf(&known, "%s%s", buf_len(&known) ? ", " : "", fields[f].name);
     }
-    if (apply_attribute_take(a, i, name, value, &known)) {
-        buf_close(&known);
+    if (apply_attribute_take(a, i, name, value, &known))
         return true;
-    }
-    buf_append_byte(&known, 0);
-    apply_wrong(a, i->line, "%s: unknown %s field \"%s\"; valid fields: %s", i->name, apply_kind_names[i->kind], name,
-                (const char *)buf_slice(&known).p);
-    buf_close(&known);
-    return false;
+    return apply_refuse(a, i->line, "%s: unknown %s field \"%s\"; valid fields: %s", i->name, apply_kind_names[i->kind],
+                        name, buf_terminate(&known));
 }
 
 static bool complete(struct apply *a, const struct apply_item *i, const json_t *root)
 {
     for (size_t f = 0; f < FIELD_N; f++)
-        if (fields[f].kind == i->kind && fields[f].required && !json_object_get(root, fields[f].name)) {
-            apply_wrong(a, i->line, "%s: \"%s\" is missing", i->name, fields[f].name);
-            return false;
-        }
+        if (fields[f].kind == i->kind && fields[f].required && !json_object_get(root, fields[f].name))
+            return apply_refuse(a, i->line, "%s: \"%s\" is missing", i->name, fields[f].name);
     if (i->password && i->hash)
         apply_wrong(a, i->line, "%s: specify \"password\" or \"hash\", not both", i->name);
     return !(i->password && i->hash);

@@ -155,32 +155,29 @@ static bool typed_propose(struct change *c)
 {
     const struct apply_change *change = c->item->change;
     AUTO_ARENA arena = {};
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int rc = store_view_open(c->run->call->host->services->store, &v);
     if (rc != 0) {
         c->run->stopped = rc;
         return false;
     }
     const Merlion__Command *command = change->command(change, v, &arena);
-    bool built = command != NULL;
-    if (built)
+    if (command)
         command_submit(c, command);
     else
         apply_wrong(c->run->a, change->line, "%s does not exist", change->subject);
-    store_view_close(&v);
-    return built;
+    return command != NULL;
 }
 
 static void propose(struct change *c)
 {
     struct replication *r = c->run->call->host->services->replication;
     struct apply_command command;
-    struct buf value = {0};
+    AUTO_SECRET value = {};
     if (c->step == APPLY_SETTING_SET)
         setting_keep(r, setting_find(c->item->name), slice_str(c->item->value), &value);
     apply_command(c->step, c->item, c->item->hash ? c->item->hash : c->hash, buf_slice(&value), &command);
     command_submit(c, &command.command);
-    buf_wipe(&value);
 }
 
 static void hash_work(struct compute_job *job)

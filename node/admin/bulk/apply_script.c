@@ -7,6 +7,7 @@
 #include "node/admin/common/commands.h"
 #include "node/admin/sieve/script_owner.h"
 #include "protocol/sieve/sieve.h"
+#include "store/binary.h"
 #include "store/revocations.h"
 
 #include <stdio.h>
@@ -37,9 +38,8 @@ static Merlion__Command *put_command(const struct apply_change *change, struct s
 {
     const struct declared *d = change->data;
     Merlion__Command *command = command_new(arena, MERLION__COMMAND__OP_SCRIPT_PUT);
-    Merlion__ScriptPut *op = command->script_put = arena_alloc(arena, sizeof *op);
+    Merlion__ScriptPut *op = command->script_put = PROTO_NEW(arena, ScriptPut, script_put);
 
-    merlion__script_put__init(op);
     op->owner = owner_build(change, v, arena);
     op->name = (char *)d->name;
     op->text = (ProtobufCBinaryData){d->text.n, (uint8_t *)d->text.p};
@@ -52,9 +52,8 @@ static Merlion__Command *activate_command(const struct apply_change *change, str
 {
     const struct declared *d = change->data;
     Merlion__Command *command = command_new(arena, MERLION__COMMAND__OP_SCRIPT_ACTIVATE);
-    Merlion__ScriptActivate *op = command->script_activate = arena_alloc(arena, sizeof *op);
+    Merlion__ScriptActivate *op = command->script_activate = PROTO_NEW(arena, ScriptActivate, script_activate);
 
-    merlion__script_activate__init(op);
     op->owner = owner_build(change, v, arena);
     op->name = (char *)d->name;
     op->role = (Merlion__ScriptRole)d->role;
@@ -64,9 +63,8 @@ static Merlion__Command *activate_command(const struct apply_change *change, str
 static Merlion__Command *delete_command(const struct apply_change *change, struct store_view *v, struct arena *arena)
 {
     Merlion__Command *command = command_new(arena, MERLION__COMMAND__OP_SCRIPT_DELETE);
-    Merlion__ScriptDelete *op = command->script_delete = arena_alloc(arena, sizeof *op);
+    Merlion__ScriptDelete *op = command->script_delete = PROTO_NEW(arena, ScriptDelete, script_delete);
 
-    merlion__script_delete__init(op);
     op->owner = owner_build(change, v, arena);
     op->name = (char *)change->detail;
     op->even_active = true;
@@ -74,11 +72,6 @@ static Merlion__Command *delete_command(const struct apply_change *change, struc
 }
 
 /* ---- a line ---- */
-
-static const char *field(const struct apply_line *line, const char *name)
-{
-    return json_get_string(line->object, name);
-}
 
 static const char *script_what(struct slice name, char out[WHAT_MAX])
 {
@@ -89,7 +82,7 @@ static const char *script_what(struct slice name, char out[WHAT_MAX])
 /* These return NULL, or the problem. */
 static const char *role_take(const struct apply_line *line, struct declared *d)
 {
-    const char *role = field(line, "role");
+    const char *role = json_get_string(line->object, "role");
     bool is_user = strchr(d->owner, '@') != NULL;
 
     for (enum script_role r = SCRIPT_INACTIVE; role && r <= SCRIPT_AFTER; r++)
@@ -104,7 +97,7 @@ static const char *role_take(const struct apply_line *line, struct declared *d)
 
 static const char *text_take(struct apply *a, const struct apply_line *line, struct declared *d)
 {
-    const char *text = field(line, "text"), *encoded = field(line, "base64");
+    const char *text = json_get_string(line->object, "text"), *encoded = json_get_string(line->object, "base64");
     AUTO_BUF decoded = {};
 
     d->has_text = text || encoded;
@@ -121,7 +114,7 @@ static const char *text_take(struct apply *a, const struct apply_line *line, str
 /* False: the error is recorded. */
 static bool line_take(struct apply *a, struct store_view *v, const struct apply_line *line, struct declared *d)
 {
-    const char *owner = field(line, "owner");
+    const char *owner = json_get_string(line->object, "owner");
     char name[STORE_SCRIPT_NAME_MAX + 1], what[WHAT_MAX], role[32];
 
     d->owner = strcmp(owner, SCRIPT_OWNER_CLUSTER_NAME) == 0 ? owner
@@ -131,10 +124,8 @@ static bool line_take(struct apply *a, struct store_view *v, const struct apply_
         return false;
     const char *problem = script_name_normalize(line->name, name) ? role_take(line, d) : "not a valid script name";
     problem = problem ? problem : text_take(a, line, d);
-    if (problem) {
-        apply_wrong(a, line->number, "script \"%s\" of %s: %s", line->name, d->owner, problem);
-        return false;
-    }
+    if (problem)
+        return apply_refuse(a, line->number, "script \"%s\" of %s: %s", line->name, d->owner, problem);
     d->name = arena_str(&a->arena, slice_str(name));
     snprintf(role, sizeof role, "the %s script", script_role_names[d->role]);
     return apply_line_declare(a, line, script_what(slice_str(name), what), d->owner) &&
@@ -149,10 +140,8 @@ static bool text_check(struct apply *a, const struct apply_line *line, const str
     struct sieve_error error;
     const char *why = "\"text\" is missing";
 
-    if (!d->has_text || store_script_room(s, slice_str(d->name), d->text.n, &why) != 0) {
-        apply_wrong(a, line->number, "script \"%s\" of %s: %s", d->name, d->owner, why);
-        return false;
-    }
+    if (!d->has_text || store_script_room(s, slice_str(d->name), d->text.n, &why) != 0)
+        return apply_refuse(a, line->number, "script \"%s\" of %s: %s", d->name, d->owner, why);
     int rc = sieve_compile(d->text, &script, &error);
     sieve_script_unref(&script);
     if (rc != 0)

@@ -148,12 +148,10 @@ struct line {
 
 static void line_end(struct line *l)
 {
-    if (l->members && json_object_size(l->members) > 0)
+    if (json_object_size(l->members) > 0)
         apply_line_write(l->a, json_pack("{s:s, s:O}", "share", l->account, "members", l->members));
-    json_decref(l->members);
-    mem_free(l->account);
-    l->members = NULL;
-    l->account = NULL;
+    json_decref(PTR_TAKE(l->members));
+    mem_free(PTR_TAKE(l->account));
 }
 
 static bool member_write(void *arg, struct slice address, const struct store_sharing *s)

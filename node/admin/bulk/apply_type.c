@@ -38,16 +38,14 @@ static bool field_is_known(struct apply *a, const struct apply_line *line, const
         return true;
     for (const struct apply_field *f = line->type->fields; f->name; f++)
         buf_printf(&known, "%s%s", buf_len(&known) ? ", " : "", f->name);
-    buf_append_byte(&known, '\0');
-    apply_wrong(a, line->number, "%s: unknown %s field \"%s\"; valid fields: %s", line->name, line->type->key, name,
-                (const char *)buf_slice(&known).p);
-    return false;
+    return apply_refuse(a, line->number, "%s: unknown %s field \"%s\"; valid fields: %s", line->name, line->type->key,
+                        name, buf_terminate(&known));
 }
 
 static bool fields_check(struct apply *a, const struct apply_line *line)
 {
-    for (void *at = json_object_iter(line->object); at; at = json_object_iter_next(line->object, at))
-        if (!field_is_known(a, line, json_object_iter_key(at)))
+    JSON_EACH_MEMBER(key, given_value, line->object)
+        if (!field_is_known(a, line, key))
             return false;
     for (const struct apply_field *f = line->type->fields; f->name; f++) {
         const json_t *value = json_object_get(line->object, f->name);
@@ -159,8 +157,7 @@ bool apply_line_declare(struct apply *a, const struct apply_line *line, const ch
 bool apply_is_declared(const struct apply *a, const char *what, struct slice subject)
 {
     json_auto_t *key = declaration_key(what, subject);
-    bool declared = json_object_get(a->declared, json_string_value(key)) != NULL;
-    return declared;
+    return json_object_get(a->declared, json_string_value(key)) != NULL;
 }
 
 void apply_types_plan(struct apply *a, struct store_view *v)

@@ -61,12 +61,11 @@ static void vacation_plan(struct apply *a, struct store_view *v, const struct ap
     vacation_period_describe(wanted, &period);
     if (wanted->by_user && wanted->text.n)
         buf_append_str(&period, ", set by the user");
-    buf_append_byte(&period, '\0');
     apply_change_add(a, &change, "%c vacation %s%s",
                      wanted->text.n == 0 ? '-'
                      : exists            ? '~'
                                          : '+',
-                     address, (const char *)buf_slice(&period).p);
+                     address, buf_terminate(&period));
 }
 
 static bool owner_write(void *arg, const struct store_sieve *s)

@@ -32,7 +32,7 @@ static bool domain_write(void *arg, const struct store_domain *d)
 static bool user_write(void *arg, const struct store_account *a)
 {
     struct writing *w = arg;
-    struct buf quota = {0};
+    AUTO_BUF quota = {};
     size_write(a->quota_bytes, &quota);
     json_t *line = json_pack("{s:o, s:o, s:s}", "user", admin_text(a->address), "quota", admin_text(buf_slice(&quota)),
                              "state", admin_state_names[a->state]);
@@ -50,7 +50,6 @@ static bool user_write(void *arg, const struct store_account *a)
     if (hashes)
         json_object_set_new(line, "hash", admin_text(a->password));
     apply_line_write(w->a, apply_attributes_write(w->v, owner_account(a->id), hashes, line));
-    buf_close(&quota);
     return true;
 }
 

@@ -110,12 +110,11 @@ static bool is_withheld(struct apply *a, struct store_view *v, const char *addre
                         const struct grant *present)
 {
     struct principal holder = {};
-    struct buf value = {};
+    AUTO_BUF value = {};
     if (present)
         grant_to_principal(present, &holder);
     grant_encode(wanted, &value);
     const bool is_revoked = store_is_revoked(v, slice_str(address), grant_digest("role", buf_slice(&value)));
-    buf_close(&value);
     return is_revoked && !(present && wanted->role <= present->role && grant_is_within(wanted, &holder)) &&
            apply_withhold(a, address, "role grant", "the role %s, which was revoked", admin_role_name(wanted->role));
 }

@@ -66,13 +66,12 @@ static void certificate_list(struct admin_call *c)
     struct store_view *v = admin_view(c);
     if (!v)
         return;
-    struct certificates_wish *w = mem_alloc(sizeof *w);
+    AUTO_FREE struct certificates_wish *w = mem_alloc(sizeof *w);
     json_t *rows = json_array();
     if (certificates_wish_get(v, w))
         w->n = 0;
     for (unsigned i = 0; i < w->n; i++)
         json_array_append_new(rows, row(v, w, w->names[i]));
-    mem_free(w);
     tls_each(c->host->tls, file_row, rows);
     admin_ok(c, json_pack("{s:o}", "certificates", rows));
 }
@@ -132,7 +131,7 @@ static void renew_propose(struct admin_call *c, const struct certificates_wish *
 
 static void certificate_renew(struct admin_call *c)
 {
-    struct certificates_wish *w = wish_get(c);
+    AUTO_FREE struct certificates_wish *w = wish_get(c);
     if (!w)
         return;
     const json_t *names = json_object_get(c->request.args, "names");
@@ -148,7 +147,6 @@ static void certificate_renew(struct admin_call *c)
                    unknown);
     else
         renew_propose(c, w, names);
-    mem_free(w);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -138,11 +138,6 @@ static void cluster_join(struct admin_call *c)
         join_done(&f->work, 1);
 }
 
-static bool member_row(const struct member_status *m)
-{
-    return m->name[0] != 0; /* else it was removed a moment ago */
-}
-
 static void zones_note(struct admin_call *c, json_t *data, const char *role)
 {
     const char *note = zones_change_note(c->host->services, arg(c, "name"), role);
@@ -390,7 +385,8 @@ static const struct member_status *namesake(struct admin_call *c)
 {
     for (unsigned i = 0; i < c->status.n; i++) {
         const struct member_status *m = &c->status.members[i];
-        if (member_row(m) && strcmp(m->name, arg(c, "old")) != 0 &&
+        /* One without a name was removed a moment ago. */
+        if (m->name[0] && strcmp(m->name, arg(c, "old")) != 0 &&
             (strcmp(m->name, arg(c, "name")) == 0 || strcmp(m->address, arg(c, "address")) == 0))
             return m;
     }

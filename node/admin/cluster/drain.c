@@ -75,7 +75,7 @@ void admin_drain_answer(void *arg, struct asked *asked)
 
 static void remote_run(struct admin_call *c, const char *name, bool draining)
 {
-    struct question q = {.kind = QUESTION_DRAIN, .wait_ms = ANSWER_WAIT_MS};
+    AUTO(question) q = {.kind = QUESTION_DRAIN, .wait_ms = ANSWER_WAIT_MS};
     bool done = false, silent = false;
     buf_put_u8(&q.ask, draining);
     buf_append_slice(&q.ask, slice_first(slice_str(name), ADMIN_ADDRESS_MAX));
@@ -90,7 +90,6 @@ static void remote_run(struct admin_call *c, const char *name, bool draining)
         admin_fail(c, ERR_UNAVAILABLE, "see: mailctl status", "no node named %s has answered; it may be down", name);
     else
         admin_fail(c, ERR_NOTFOUND, "see: mailctl node list", "no such node: %s", name);
-    question_close(&q);
 }
 
 static void run(struct admin_call *c, bool draining)

@@ -1,4 +1,5 @@
 /* What a firewall must know about this node. mailctl makes the rules of it (ctl/firewall.h). Main loop. */
+#include "base/split.h"
 #include "io/resolver.h"
 #include "node/admin/admin.h"
 #include "node/pairing/record.h"
@@ -9,11 +10,10 @@
 static void hosts_add(json_t *hosts, struct slice addresses)
 {
     while (addresses.n) {
-        char *address = mem_strndup(slice_first(addresses, slice_find(addresses, ','))), host[RESOLVER_HOST_SIZE];
+        AUTO_FREE char *address = mem_strndup(split_next(&addresses, ','));
+        char host[RESOLVER_HOST_SIZE];
         if (resolver_split(address, host, &(uint16_t){0}))
             json_array_append_new(hosts, admin_text(slice_str(host)));
-        addresses = slice_from(addresses, strlen(address) + 1);
-        mem_free(address);
     }
 }
 

@@ -2,15 +2,10 @@
 
 #include "replication/joining.h"
 
-#include <ctype.h>
-
 /* What merlion-setup accepts. It needs no quoting in a shell. */
 static bool is_plain(struct slice word, const char *punctuation)
 {
-    for (size_t i = 0; i < word.n; i++)
-        if (!isalnum(word.p[i]) && !strchr(punctuation, word.p[i]))
-            return false;
-    return word.n > 0;
+    return word.n > 0 && slice_is_alnum(word, punctuation);
 }
 
 /* An IP address is left out: --host also becomes the name by which mail clients know the node. */

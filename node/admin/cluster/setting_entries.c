@@ -4,7 +4,6 @@
 #include "base/json.h"
 #include "node/admin/cluster/setting_change.h"
 #include "node/admin/cluster/settings.h"
-#include "node/admin/common/list_edit.h"
 #include "node/admin/common/text_check.h"
 #include "node/admin/preview/effects.h"
 #include "node/core/cluster/sealed.h"
@@ -137,43 +136,36 @@ static int entries_change(struct edit *e, json_t *entries, const json_t *given)
 /* The words of the argument, split as the setting's value is. */
 static json_t *given_split(const struct admin_request *request, struct store_view *v, struct edit *e, int *rc_r)
 {
-    const json_t *words = json_object_get(request->args, "entries");
-    struct buf joined = {0};
-    struct buf respelled = {0};
-    for (size_t i = 0; i < json_array_size(words); i++)
-        buf_printf(&joined, "%s ", json_string_value(json_array_get(words, i)));
-    char *text = mem_strndup(buf_slice(&joined));
+    AUTO_SECRET joined = {};
+    AUTO_SECRET respelled = {};
+    JSON_EACH(word, json_object_get(request->args, "entries"))
+        buf_printf(&joined, "%s ", json_string_value(word));
+    AUTO_FREE char *text = mem_strndup(buf_slice(&joined));
     *rc_r = text_check_setting(e->known->name, text, &e->why);
     setting_respell(v, e->known, slice_str(text), &respelled);
     json_t *given = entries_split(e->list->shape, buf_slice(&respelled));
     mem_wipe(text, strlen(text));
-    mem_free(text);
-    buf_wipe(&joined);
-    buf_wipe(&respelled);
     return given;
 }
 
 static int edit_make(struct admin_call *c, struct store_view *v, struct edit *e)
 {
     struct slice stored;
-    struct buf open = {0};
+    AUTO_SECRET open = {};
     int rc;
     if (store_setting_get(v, slice_str(e->known->name), &stored) == 0)
         buf_append_slice(&e->before, stored);
     else if (e->list->id == SETTING_JOURNAL_OF && setting_value(v, SETTING_JOURNAL_TO).n > 0)
         return err_set(&e->why, ERR_INVALID, "all mail is journaled: to narrow that, set journal.of as a whole");
-    json_t *given = given_split(&c->request, v, e, &rc);
+    json_auto_t *given = given_split(&c->request, v, e, &rc);
     if (rc == 0 && secret_open_words(c->host->services->replication, e->known->name,
                                      "password=", setting_value(v, e->list->id), &open) != 0)
         rc = err_set(&e->why, ERR_INVALID, "cannot decrypt a password in %s: set it as a whole", e->known->name);
-    json_t *entries = entries_split(e->list->shape, buf_slice(&open));
+    json_auto_t *entries = entries_split(e->list->shape, buf_slice(&open));
     if (rc == 0)
         rc = entries_change(e, entries, given);
     if (rc == 0 && buf_len(&e->after) > 0 && e->known->check(v, e->known->name, buf_slice(&e->after), &e->why) != 0)
         rc = ERR_INVALID;
-    json_decref(entries);
-    json_decref(given);
-    buf_wipe(&open);
     return rc;
 }
 
@@ -189,15 +181,12 @@ static void edit_now(struct admin_call *c);
 
 static void edit_propose(struct admin_call *c, const struct edit *e)
 {
-    struct buf kept = {0};
+    AUTO_SECRET kept = {};
     struct setting_command set;
     setting_keep(c->host->services->replication, e->known, buf_slice(&e->after), &kept);
-    setting_command(&set, e->known->name, buf_slice(&kept));
-    set.one.has_expected = true;
-    set.one.expected = (ProtobufCBinaryData){buf_len(&e->before), (uint8_t *)(uintptr_t)buf_slice(&e->before).p};
+    setting_swap_command(&set, e->known->name, buf_slice(&kept), buf_slice(&e->before));
     c->after = entries_report;
     admin_propose_or_retry(c, &set.command, "name", edit_now);
-    buf_wipe(&kept);
 }
 
 static void edit_now(struct admin_call *c)
@@ -234,12 +223,10 @@ static void edit_count(struct preview *p)
     e.list = list_find(e.known);
     if (!e.list)
         return;
-    json_t *given = given_split(p->request, p->view, &e, &rc);
-    json_t *entries = entries_split(e.list->shape, setting_value(p->view, e.list->id));
+    json_auto_t *given = given_split(p->request, p->view, &e, &rc);
+    json_auto_t *entries = entries_split(e.list->shape, setting_value(p->view, e.list->id));
     if (rc == 0 && entries_change(&e, entries, given) == 0)
         preview_setting(p, slice_str(e.known->name), buf_slice(&e.after));
-    json_decref(entries);
-    json_decref(given);
     buf_wipe(&e.after);
 }
 ADMIN_PREVIEW(setting_entries, edit_count)

@@ -68,13 +68,12 @@ static bool domains_compare(struct comparison *x)
 ADMIN_COROUTINE(sts_warn)
 {
     struct comparison x = {.call = c};
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct err_detail e;
     if (sts_policy_write(slice_str(admin_arg_string(&c->request, "value")), &text, &e) == 0 &&
         sts_policy_parse(buf_slice(&text), &x.policy) && x.policy.mode == STS_ENFORCE && !domains_compare(&x))
         admin_note(c->answer,
                    json_string("Not all MX records could be checked against the policy: see mailctl domain check."));
-    buf_close(&text);
     admin_ok(c, c->answer);
 }
 

@@ -72,9 +72,8 @@ static int domain_check(struct store_view *v, const char *name, struct slice val
 /* A route that domain rename --no-alias has left behind must not block changes to the others. */
 static bool is_local_or_routed(void *view, struct slice domain)
 {
-    struct err_detail e;
     return store_domain_place(view, domain) == DOMAIN_HERE ||
-           sender_route_removal_check(setting_value(view, SETTING_QUEUE_ROUTES), domain, &e) == ERR_CONFLICT;
+           sender_route_removal_check(setting_value(view, SETTING_QUEUE_ROUTES), domain, nullptr) == ERR_CONFLICT;
 }
 
 static int queue_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
@@ -110,15 +109,13 @@ static int delimiter_check(struct store_view *, const char *name, struct slice v
 static int word_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     const char *const *words = setting_find(name)->words;
-    struct buf list = {0};
+    AUTO_BUF list = {};
     for (size_t i = 0; words[i]; i++)
         if (slice_eq(value, slice_str(words[i])))
             return 0;
     for (size_t i = 0; words[i]; i++)
         buf_printf(&list, "%s%s", i == 0 ? "" : words[i + 1] ? ", " : " or ", words[i]);
-    err_set(e, ERR_INVALID, "%s: expected %.*s", name, (int)buf_len(&list), (const char *)buf_slice(&list).p);
-    buf_close(&list);
-    return ERR_INVALID;
+    return err_set(e, ERR_INVALID, "%s: expected %s", name, buf_terminate(&list));
 }
 
 static int number_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
@@ -146,22 +143,18 @@ static int warning_check(struct store_view *v, const char *name, struct slice va
 
 static int sts_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    struct buf policy = {0};
+    AUTO_BUF policy = {};
     (void)v;
     (void)name;
-    int r = sts_policy_write(value, &policy, e);
-    buf_close(&policy);
-    return r;
+    return sts_policy_write(value, &policy, e);
 }
 
 static int certificates_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    struct certificates_wish *w = mem_alloc(sizeof *w);
+    AUTO_FREE struct certificates_wish *w = mem_alloc(sizeof *w);
     (void)v;
     (void)name;
-    int r = certificates_wish_parse(value, w, e);
-    mem_free(w);
-    return r;
+    return certificates_wish_parse(value, w, e);
 }
 
 static int eab_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
@@ -200,16 +193,14 @@ static bool has_quota(struct store_view *v, const struct journal *j)
  * to himself. */
 static int journal_to_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct slice address;
     if (slice_eq(value, SLICE_LITERAL(NOBODY))) /* as the removal of the user leaves it */
         return 0;
-    struct journal *j = mem_alloc(sizeof *j);
+    AUTO_FREE struct journal *j = mem_alloc(sizeof *j);
     bool fits = store_address_form(&a, value, &address);
     enum resolve found = fits ? journal_resolve(v, value, j) : RESOLVE_UNKNOWN;
     bool limited = found == RESOLVE_OVERQUOTA || (found == RESOLVE_LOCAL && has_quota(v, j));
-    arena_close(&a);
-    mem_free(j);
     if (limited)
         return err_set(e, ERR_INVALID,
                        "%s: the mailbox has a quota, which any user could fill by sending mail to themselves. Remove "
@@ -291,17 +282,16 @@ static bool has_secrets(const struct setting *known)
 int setting_check(struct replication *r, struct store_view *v, const struct setting *known, struct slice value,
                   struct err_detail *e)
 {
-    struct buf urls = {0};
+    AUTO_SECRET urls = {};
     int rc = known->check(v, known->name, value, e);
     if (rc == 0 && setting_has_secret_urls(known->name) && secret_open_words(r, known->name, "", value, &urls) != 0)
         rc = err_set(e, ERR_INVALID, "%s: cannot decrypt the sealed value; give the URL itself", known->name);
-    buf_wipe(&urls);
     return rc;
 }
 
 void setting_keep(struct replication *r, const struct setting *known, struct slice value, struct buf *out)
 {
-    struct buf whole = {0};
+    AUTO_SECRET whole = {};
     if (known->check == srs_check)
         forward_setting_write(value, &whole);
     else
@@ -312,7 +302,6 @@ void setting_keep(struct replication *r, const struct setting *known, struct sli
         secret_seal_words(r, known->name, "password=", buf_slice(&whole), out);
     else
         buf_append_slice(out, buf_slice(&whole));
-    buf_wipe(&whole);
 }
 
 /* Whether a word of this setting is an address or a host name. is_first: of its line. */
@@ -345,17 +334,14 @@ void setting_respell(struct store_view *v, const struct setting *known, struct s
 
 bool setting_same(struct replication *r, const struct setting *known, struct slice kept, struct slice value)
 {
-    struct buf a = {0}, b = {0};
+    AUTO_SECRET a = {}, b = {};
     if (known->check == srs_check && slice_eq(srs_setting_word(kept), slice_trim(value)))
         return true; /* the domain alone: the secret stays */
     if (slice_eq(kept, value) || !has_secrets(known))
         return slice_eq(kept, value);
     const char *key = setting_has_secret_urls(known->name) ? "" : "password=";
-    bool same = secret_open_words(r, known->name, key, kept, &a) == 0 &&
-                secret_open_words(r, known->name, key, value, &b) == 0 && slice_eq(buf_slice(&a), buf_slice(&b));
-    buf_wipe(&a);
-    buf_wipe(&b);
-    return same;
+    return secret_open_words(r, known->name, key, kept, &a) == 0 &&
+           secret_open_words(r, known->name, key, value, &b) == 0 && slice_eq(buf_slice(&a), buf_slice(&b));
 }
 
 /* ---- commands ---- */
@@ -423,13 +409,11 @@ static json_t *label_json(size_t i)
 {
     if (labels[i].label)
         return json_string(labels[i].label);
-    char *text = mem_strdup(settings[i].name);
+    AUTO_FREE char *text = mem_strdup(settings[i].name);
     for (char *c = text; (c = strpbrk(c, "._")) != NULL;)
         *c = ' ';
     text[0] = (char)toupper((unsigned char)text[0]);
-    json_t *label = json_string(text);
-    mem_free(text);
-    return label;
+    return json_string(text);
 }
 
 /* The hint of a number begins with its unit. */
@@ -469,10 +453,8 @@ static void settings_list(struct admin_call *c)
 static void settings_get_now(struct admin_call *c)
 {
     struct store_view *v = admin_view(c);
-    if (!v)
-        return;
-    json_t *data = setting_json(v, setting_find(arg(c, "name")));
-    admin_ok(c, data);
+    if (v)
+        admin_ok(c, setting_json(v, setting_find(arg(c, "name"))));
 }
 
 static void settings_get(struct admin_call *c)
@@ -498,7 +480,7 @@ static void setting_change_again(struct admin_call *c)
 
 static void setting_propose(struct admin_call *c, const struct setting *known, struct slice previous)
 {
-    struct buf kept = {0};
+    AUTO_SECRET kept = {};
     setting_keep(c->host->services->replication, known, slice_str(arg(c, "value")), &kept);
     struct setting_command set;
     setting_command(&set, known->name, buf_slice(&kept));
@@ -517,7 +499,6 @@ static void setting_propose(struct admin_call *c, const struct setting *known, s
         known == &settings[SETTING_BACKUP_DRILL_DAYS])
         c->finish = backup_schedule_warn;
     admin_propose_or_retry(c, &set.command, "name", setting_change_again);
-    buf_wipe(&kept);
 }
 
 void setting_change(struct admin_call *c)
@@ -536,10 +517,7 @@ void setting_change(struct admin_call *c)
     int r = given.n ? setting_check(c->host->services->replication, v, known, given, &why) : 0;
     bool stays =
         known->check == srs_check && srs_setting_stays(c->host->services->replication, v, slice_str(arg(c, "value")));
-    struct slice stored;
-    struct buf previous = {0};
-    if (store_setting_get(v, slice_str(known->name), &stored) == 0)
-        buf_append_slice(&previous, stored);
+    const struct slice previous = arena_copy(admin_arena(c), setting_get(v, known->name));
     json_object_update_new(admin_result(c), json_pack("{s:s, s:o}", "name", known->name, "previous",
                                                       admin_text(setting_stored(v, known))));
     if (r)
@@ -547,20 +525,18 @@ void setting_change(struct admin_call *c)
     else if (stays)
         admin_done(c);
     else
-        setting_propose(c, known, buf_slice(&previous));
-    buf_close(&previous);
+        setting_propose(c, known, previous);
 }
 
 /* False: the call has failed. */
 static bool value_clean(struct admin_call *c, const struct setting *known)
 {
     struct err_detail why = {{0}};
-    char *value = mem_strdup(arg(c, "value"));
+    AUTO_FREE char *value = mem_strdup(arg(c, "value"));
     int r = text_check_setting(known->name, value, &why);
     if (r == 0)
         json_object_set_new(c->request.args, "value", json_string(value));
     mem_wipe(value, strlen(value));
-    mem_free(value);
     if (r)
         admin_fail(c, r, NULL, "%s", why.text);
     return r == 0;

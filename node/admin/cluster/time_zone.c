@@ -2,7 +2,6 @@
 #include "node/admin/cluster/time_zone.h"
 
 #include "node/admin/admin.h"
-#include "node/core/settings/settings.h"
 #include "protocol/admin/date.h"
 
 int time_zone_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)

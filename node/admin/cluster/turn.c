@@ -68,10 +68,9 @@ static bool is_safe(struct admin_call *c, const struct member_status *self)
     const char *risk = maintenance_risks_first(&risks);
     if (!risk || (risks.others_available && admin_arg_bool(&c->request, "allow_outage")))
         return true;
-    admin_fail(c, ERR_CONFLICT,
-               risks.others_available ? "if this lasts, accept it with --allow-outage" : "see: mailctl status",
-               "it is not safe to stop %s. %s", self->name, risk);
-    return false;
+    return admin_refuse(c, ERR_CONFLICT,
+                        risks.others_available ? "if this lasts, accept it with --allow-outage" : "see: mailctl status",
+                        "it is not safe to stop %s. %s", self->name, risk);
 }
 
 /* Long transfers go on, and a stop of maild waits for them. A node may have nobody to hand the leadership to. */
@@ -118,10 +117,8 @@ static bool health_await(struct admin_call *c, const char *before)
         if (!self)
             return false;
         const char *state = problems_member_state(self);
-        if (strcmp(state, "ok") != 0 && strcmp(state, before) != 0) {
-            admin_fail(c, ERR_CONFLICT, "see: mailctl status", "%s is not healthy yet: %s", self->name, state);
-            return false;
-        }
+        if (strcmp(state, "ok") != 0 && strcmp(state, before) != 0)
+            return admin_refuse(c, ERR_CONFLICT, "see: mailctl status", "%s is not healthy yet: %s", self->name, state);
     }
     return true;
 }

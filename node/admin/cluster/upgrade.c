@@ -90,15 +90,11 @@ static void emailids_kept(struct admin_call *c)
 static void emailids_keep(struct admin_call *c)
 {
     char until[24];
-    COMMAND(Settings, settings, SETTINGS);
-    Merlion__Setting setting = MERLION__SETTING__INIT, *list[] = {&setting};
+    struct setting_command set;
     snprintf(until, sizeof until, "%lld", (long long)emailid_numeric_until_propose(c->host->services->store));
-    setting.name = (char *)(uintptr_t)EMAILID_NUMERIC_UNTIL;
-    setting.value = (ProtobufCBinaryData){strlen(until), (uint8_t *)until};
-    op.set = list;
-    op.n_set = 1;
+    setting_command(&set, EMAILID_NUMERIC_UNTIL, slice_str(until));
     c->finish = emailids_kept;
-    admin_propose(c, &command, "format", "see: mailctl upgrade");
+    admin_propose(c, &set.command, "format", "see: mailctl upgrade");
 }
 
 static void trusted_narrowed(struct admin_call *c)

@@ -65,9 +65,8 @@ struct store_view *admin_scope_find(struct admin_call *c, const char *argument, 
 struct store_view *admin_scope_if_possible(struct admin_call *c, const char *argument, unsigned kinds,
                                            struct admin_scope *scope_r)
 {
-    struct err_detail ignored;
     struct store_view *v = admin_view_if_possible(c);
-    return v && admin_scope_parse(v, arg(c, argument), kinds, scope_r, &ignored) == 0 ? v : NULL;
+    return v && admin_scope_parse(v, arg(c, argument), kinds, scope_r, nullptr) == 0 ? v : NULL;
 }
 
 json_t *admin_words(struct slice stored)

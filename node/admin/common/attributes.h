@@ -38,6 +38,16 @@ struct store_view *admin_scope_find(struct admin_call *c, const char *argument, 
 struct store_view *admin_scope_if_possible(struct admin_call *c, const char *argument, unsigned kinds,
                                            struct admin_scope *scope_r);
 
+/* For a handler that serves both `user VERB ADDRESS` and `domain VERB NAME`. */
+static inline bool admin_is_for_domain(const struct admin_call *c)
+{
+    return admin_arg_given(&c->request, "name");
+}
+static inline const char *admin_owner_argument(const struct admin_call *c)
+{
+    return admin_is_for_domain(c) ? "name" : "address";
+}
+
 /* A value of words with spaces between them, as a new JSON array. Any thread. */
 json_t *admin_words(struct slice stored);
 

@@ -190,10 +190,9 @@ enum leaver_duty leaver_duty(struct store_view *v, const struct store_account *a
 
 static json_t *lists_show(struct store_view *v, const struct principal *p, const json_t *record)
 {
-    const json_t *lists = json_object_get(record, "lists");
     json_t *names = json_array();
-    for (size_t i = 0; i < json_array_size(lists); i++) {
-        json_t *alias = json_object_get(json_array_get(lists, i), "alias");
+    JSON_EACH(list, json_object_get(record, "lists")) {
+        json_t *alias = json_object_get(list, "alias");
         bool repeats = json_equal(alias, json_array_get(names, json_array_size(names) - 1));
         if (!repeats && access_reaches(v, p, slice_str(json_string_value(alias))))
             json_array_append(names, alias);
@@ -203,11 +202,10 @@ static json_t *lists_show(struct store_view *v, const struct principal *p, const
 
 static json_t *colleagues_show(struct store_view *v, const struct principal *p, const json_t *record)
 {
-    const json_t *handed = json_object_get(record, "handed");
     json_t *names = json_array();
     struct store_account colleague;
-    for (size_t i = 0; i < json_array_size(handed); i++)
-        if (leaver_user_find(v, json_array_get(handed, i), &colleague) && access_reaches(v, p, colleague.address))
+    JSON_EACH(item, json_object_get(record, "handed"))
+        if (leaver_user_find(v, item, &colleague) && access_reaches(v, p, colleague.address))
             json_array_append_new(names, admin_text(colleague.address));
     return names;
 }
@@ -277,8 +275,7 @@ void leaver_show(struct store_view *v, const struct principal *p, const struct s
     json_object_set_new(answer, "leaver", leaver);
     if (until_ms && (forwards || replies))
         time_note(answer, forwards ? "Mail is forwarded until" : "Senders get the automatic reply until", until_ms);
-    const json_t *colleagues = json_object_get(leaver, "handed_to");
-    for (size_t i = 0; i < json_array_size(colleagues); i++)
-        handover_note(v, a->id, json_string_value(json_array_get(colleagues, i)), answer);
+    JSON_EACH(colleague, json_object_get(leaver, "handed_to"))
+        handover_note(v, a->id, json_string_value(colleague), answer);
     deletion_note(answer, leaver);
 }

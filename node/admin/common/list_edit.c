@@ -19,8 +19,7 @@ bool list_edit(struct admin_call *c, json_t *list, const json_t *given, bool add
         if (add && at == json_array_size(list)) {
             json_array_append(list, entry);
         } else if (!add && json_array_remove(list, at) != 0 && position(given, json_string_value(entry)) == i) {
-            admin_fail(c, ERR_NOTFOUND, NULL, "%s is not among %s", json_string_value(entry), what);
-            return false;
+            return admin_refuse(c, ERR_NOTFOUND, NULL, "%s is not among %s", json_string_value(entry), what);
         }
     }
     return true;

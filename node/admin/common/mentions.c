@@ -47,10 +47,9 @@ bool mentions_in(struct slice text, struct slice name)
 /* Takes the reference to name. False: the list is full. */
 static bool found_add(struct search *s, const char *kind, json_t *name)
 {
-    json_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name", name);
+    json_auto_t *entry = json_pack("{s:s, s:o}", "kind", kind, "name", name);
     if (json_array_size(s->found) < REFERRERS_MAX && !json_array_has(s->found, entry))
         json_array_append(s->found, entry);
-    json_decref(entry);
     return json_array_size(s->found) < REFERRERS_MAX;
 }
 

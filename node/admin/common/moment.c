@@ -13,11 +13,11 @@ bool admin_time(struct admin_call *c, const char *name, int64_t *ms_r)
     snprintf(option, sizeof option, "%s", name);
     for (char *p = option; (p = strchr(p, '_'));)
         *p = '-';
-    admin_fail(c, ERR_INVALID, NULL,
-               "--%s: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" "
-               "or \"2026-12-22 23:30 +08:00\"",
-               option, text);
-    return false;
+    return admin_refuse(
+        c, ERR_INVALID, NULL,
+        "--%s: invalid time %s: expected an age such as 4h or 2d, or a date such as \"2026-12-22 15:30\" "
+        "or \"2026-12-22 23:30 +08:00\"",
+        option, text);
 }
 
 bool admin_times(struct admin_call *c, int64_t *since_ms, int64_t *until_ms)
@@ -26,9 +26,8 @@ bool admin_times(struct admin_call *c, int64_t *since_ms, int64_t *until_ms)
         return false;
     if (*since_ms < *until_ms)
         return true;
-    admin_fail(c, ERR_INVALID, NULL,
-               "the range from --since %s to --until %s is empty: --since must be the earlier time",
-               admin_arg_given(&c->request, "since") ? admin_arg_string(&c->request, "since") : "now",
-               admin_arg_given(&c->request, "until") ? admin_arg_string(&c->request, "until") : "now");
-    return false;
+    return admin_refuse(c, ERR_INVALID, NULL,
+                        "the range from --since %s to --until %s is empty: --since must be the earlier time",
+                        admin_arg_given(&c->request, "since") ? admin_arg_string(&c->request, "since") : "now",
+                        admin_arg_given(&c->request, "until") ? admin_arg_string(&c->request, "until") : "now");
 }

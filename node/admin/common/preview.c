@@ -69,8 +69,7 @@ struct slice preview_argument(const struct preview *p, const char *name)
 
 bool preview_scope(const struct preview *p, const char *argument, struct admin_scope *scope_r)
 {
-    struct err_detail ignored;
-    return admin_scope_parse(p->view, admin_arg_string(p->request, argument), SCOPE_ANY, scope_r, &ignored) == 0;
+    return admin_scope_parse(p->view, admin_arg_string(p->request, argument), SCOPE_ANY, scope_r, nullptr) == 0;
 }
 
 bool preview_account(const struct preview *p, const char *argument, struct store_account *a_r)

@@ -1,13 +1,8 @@
 #include "node/admin/common/scheduled.h"
 
-static struct background_job *job_of(struct admin_client *client)
-{
-    return container_of(client, struct admin_scheduled, client)->job;
-}
-
 static void succeeded(struct admin_client *client, json_t *)
 {
-    background_finish(job_of(client), 0);
+    background_finish(container_of(client, struct admin_scheduled, client)->job, 0);
 }
 
 /* admin_fail has logged it. */
@@ -21,7 +16,7 @@ static void failed(struct admin_client *client, int code, const char *text, cons
 
 static void progressed(struct admin_client *client, json_t *)
 {
-    background_progress(job_of(client));
+    background_progress(container_of(client, struct admin_scheduled, client)->job);
 }
 
 int admin_scheduled_run(struct background_job *job, const char *actor, const char *verb, json_t *args)

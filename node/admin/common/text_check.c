@@ -42,11 +42,10 @@ bool text_check_argument(struct admin_call *c, const char *argument)
         rc = text_check_name(v, json_string_value(json_array_get(value, i)), &why);
     const char *name = json_string_value(value);
     bool is_wildcard = name && target_is_wildcard(slice_str(name)) && !name_exists(v, name);
-    if (rc == 0 && is_wildcard) { /* it would take the mail of the lists of everyone */
-        admin_fail(c, ERR_INVALID, "for all unknown addresses of a domain, use: mailctl domain add --catch-all",
-                   "%s is not a single address", name);
-        return false;
-    }
+    if (rc == 0 && is_wildcard) /* it would take the mail of the lists of everyone */
+        return admin_refuse(c, ERR_INVALID,
+                            "for all unknown addresses of a domain, use: mailctl domain add --catch-all",
+                            "%s is not a single address", name);
     if (rc != 0)
         admin_fail(c, rc, "type it instead of pasting it", "%s", why.text);
     return rc == 0;

@@ -58,12 +58,12 @@ static int object_store(const json_t *object, struct buf *out, struct err_detail
 static int members_check(json_t *object, struct err_detail *e)
 {
     static const char *const secrets[] = {"bind_password", "client_key"};
-    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
+    JSON_EACH_MEMBER(key, value, object) {
         size_t i = 0;
-        while (i < MEMBER_N && strcmp(members[i].member, json_object_iter_key(at)) != 0)
+        while (i < MEMBER_N && strcmp(members[i].member, key) != 0)
             i++;
         if (i == MEMBER_N)
-            return err_set(e, ERR_INVALID, "unknown member \"%.40s\"", json_object_iter_key(at));
+            return err_set(e, ERR_INVALID, "unknown member \"%.40s\"", key);
     }
     for (size_t i = 0; i < sizeof secrets / sizeof *secrets; i++) {
         const json_t *secret = json_object_get(object, secrets[i]);
@@ -104,19 +104,17 @@ static bool stored_find(struct admin_call *c, bool required, struct admin_scope 
         buf_append_slice(out, stored);
     if (buf_len(out) || !required)
         return true;
-    admin_fail(c, ERR_NOTFOUND, SET_HINT, "%s has no directory", scope_r->name);
-    return false;
+    return admin_refuse(c, ERR_NOTFOUND, SET_HINT, "%s has no directory", scope_r->name);
 }
 
 /* False: the call has failed. */
 static bool config_find(struct admin_call *c, struct admin_scope *scope_r, struct ldap_config *config_r)
 {
-    struct buf stored = {0};
+    AUTO_BUF stored = {};
     struct err_detail why;
     if (!stored_find(c, true, scope_r, &stored))
         return false;
     int rc = ldap_config_parse(buf_slice(&stored), config_r, &why);
-    buf_close(&stored);
     if (rc)
         admin_fail(c, rc, SET_HINT, "the stored configuration is invalid: %s", why.text);
     return rc == 0;
@@ -150,9 +148,8 @@ static int map_update(json_t *object, const json_t *pairs, struct err_detail *e)
             return err_set(e, ERR_INVALID, "--map %.60s: expected FIELD=ATTRIBUTE", pair);
         if (!json_object_get(object, "map"))
             json_object_set_new(object, "map", json_object());
-        char *field = mem_strndup(slice_make(pair, (size_t)(equals - pair)));
+        AUTO_FREE char *field = mem_strndup(slice_make(pair, (size_t)(equals - pair)));
         member_update(json_object_get(object, "map"), field, json_string(equals + 1));
-        mem_free(field);
     }
     if (json_object_size(json_object_get(object, "map")) == 0)
         json_object_del(object, "map");
@@ -163,7 +160,8 @@ static int password_update(struct admin_call *c, json_t *object, struct err_deta
 {
     struct replication *r = c->host->services->replication;
     const char *password = admin_arg_string(&c->request, "password");
-    struct buf sealed = {0}, opened = {0};
+    AUTO_BUF sealed = {};
+    AUTO_SECRET opened = {};
     if (!json_object_get(object, "bind_dn"))
         json_object_del(object, "bind_password");
     if (!password)
@@ -173,8 +171,6 @@ static int password_update(struct admin_call *c, json_t *object, struct err_deta
     if (rc || !ldap_password_is_usable(buf_slice(&opened)))
         rc = err_set(e, ERR_INVALID, "the password is too long, or was encrypted by another cluster");
     member_update(object, "bind_password", admin_text(buf_slice(&sealed)));
-    buf_wipe(&opened);
-    buf_close(&sealed);
     return rc;
 }
 
@@ -236,7 +232,7 @@ static void directory_set(struct admin_call *c)
 {
     struct admin_scope scope;
     struct err_detail why;
-    struct buf before = {0}, after = {0};
+    AUTO_BUF before = {}, after = {};
     if (!stored_find(c, false, &scope, &before))
         return;
     json_auto_t *object = buf_len(&before) ? directory_field_write(buf_slice(&before)) : json_object();
@@ -246,8 +242,6 @@ static void directory_set(struct admin_call *c)
         admin_fail(c, ERR_INVALID, SET_HINT, "%s", why.text);
     else
         stored_replace(c, &scope, buf_slice(&before), buf_slice(&after));
-    buf_close(&before);
-    buf_close(&after);
 }
 
 admin_command *directory_password_end(struct arena *arena, const struct store_account *a)
@@ -273,7 +267,7 @@ static bool local_passwords_end(struct admin_call *c, const char *domain)
     char after[ADMIN_ADDRESS_MAX] = "";
     for (struct store_view *v; (v = admin_view(c));) {
         struct store_account a = {};
-        struct arena arena = {};
+        AUTO_ARENA arena = {};
         struct admin_outcome outcome = {};
         store_account_each(v, slice_str(domain), slice_str(after), account_take, &a);
         if (!a.id)
@@ -281,7 +275,6 @@ static bool local_passwords_end(struct admin_call *c, const char *domain)
         (void)snprintf(after, sizeof after, "%.*s", (int)a.address.n, (const char *)a.address.p);
         int rc =
             account_uses_directory(v, &a, nullptr) ? admin_try(c, directory_password_end(&arena, &a), &outcome) : 0;
-        arena_close(&arena);
         if (rc && rc != ERR_NOTFOUND) {
             admin_fail(c, rc, "the directory is still connected: run the command again",
                        "cannot end the local password of %s: %s", after, outcome.why.text);

@@ -128,10 +128,9 @@ static bool adopt_take(struct admin_call *c, struct store_view *v, json_t *quest
     const char *domain = json_get_string(question, "domain");
     json_t *adopt = json_array();
     json_object_set_new(question, "adopt", adopt);
-    if (json_array_size(given) > ADOPT_MAX) {
-        admin_fail(c, ERR_TOOBIG, "to adopt all, give the domain", "--adopt takes at most %d addresses", ADOPT_MAX);
-        return false;
-    }
+    if (json_array_size(given) > ADOPT_MAX)
+        return admin_refuse(c, ERR_TOOBIG, "to adopt all, give the domain", "--adopt takes at most %d addresses",
+                            ADOPT_MAX);
     for (size_t i = 0; i < json_array_size(given); i++) {
         struct store_account account;
         struct slice targets;
@@ -139,11 +138,9 @@ static bool adopt_take(struct admin_call *c, struct store_view *v, json_t *quest
         const char *name = json_string_value(json_array_get(adopt, i));
         const char *at = strchr(name, '@');
         if (strcmp(at ? at + 1 : name, domain) != 0 || (at && store_account_find(v, slice_str(name), &account) != 0 &&
-                                                        store_alias_find(v, slice_str(name), &targets) != 0)) {
-            admin_fail(c, ERR_NOTFOUND, "see: mailctl directory sync --help",
-                       "--adopt: %s is not a user or alias of %s", name, domain);
-            return false;
-        }
+                                                        store_alias_find(v, slice_str(name), &targets) != 0))
+            return admin_refuse(c, ERR_NOTFOUND, "see: mailctl directory sync --help",
+                                "--adopt: %s is not a user or alias of %s", name, domain);
     }
     return true;
 }

@@ -124,11 +124,11 @@ static const char *secret_merge(const struct admin_call *c, const json_t *before
 static void oidc_set(struct admin_call *c)
 {
     struct target t;
-    struct buf value = {0};
+    AUTO_BUF value = {};
     if (!target_find(c, false, &t))
         return;
-    json_t *before = jwt_object_parse(buf_slice(&t.stored));
-    json_t *object = before ? json_copy(before) : json_object();
+    json_auto_t *before = jwt_object_parse(buf_slice(&t.stored));
+    json_auto_t *object = before ? json_copy(before) : json_object();
     options_merge(c, object);
     const char *wrong = json_is_string(json_object_get(object, "issuer")) && json_object_get(object, "audiences")
                             ? secret_merge(c, before, object)
@@ -138,9 +138,6 @@ static void oidc_set(struct admin_call *c)
         admin_fail(c, ERR_INVALID, set_hint, "%s%s", wrong ? "" : "expected ", wrong ? wrong : expected);
     else
         target_write(c, &t, buf_slice(&value));
-    json_decref(before);
-    json_decref(object);
-    buf_close(&value);
     buf_close(&t.stored);
 }
 
@@ -191,10 +188,8 @@ static bool claimed_user_find(struct admin_call *c, uint64_t *account_r)
     struct admin_scope user;
     if (!admin_arg_given(&c->request, "user"))
         return true;
-    if (!admin_arg_given(&c->request, "token")) {
-        admin_fail(c, ERR_INVALID, "see: mailctl oidc test --help", "--user needs --token-file");
-        return false;
-    }
+    if (!admin_arg_given(&c->request, "token"))
+        return admin_refuse(c, ERR_INVALID, "see: mailctl oidc test --help", "--user needs --token-file");
     if (!admin_scope_find(c, "user", SCOPE_USER, &user))
         return false;
     *account_r = user.owner.account;

@@ -55,18 +55,15 @@ static bool changes_add(struct admin_call *c, struct attribute_owner domain, str
     } fields[] = {{"company", "", BRANDING_COMPANY, display_name_field_read},
                   {"logo", "logo_file", BRANDING_LOGO, branding_logo_read}};
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
-        struct buf value = {0};
+        AUTO_BUF value = {};
         const json_t *given = json_object_get(c->request.args, fields[i].argument);
         if (!given && !admin_arg_given(&c->request, fields[i].file_option)) /* an empty path removes */
             continue;
         const char *expected = given ? fields[i].read(given, &value) : NULL;
         attributes_command_add(arena, set, domain, slice_str(fields[i].attribute), buf_slice(&value));
-        buf_close(&value);
-        if (expected) {
-            admin_fail(c, ERR_INVALID, "see: mailctl domain branding --help", "%s: expected %s", fields[i].argument,
-                       expected);
-            return false;
-        }
+        if (expected)
+            return admin_refuse(c, ERR_INVALID, "see: mailctl domain branding --help", "%s: expected %s",
+                                fields[i].argument, expected);
     }
     return true;
 }

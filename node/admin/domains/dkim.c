@@ -1,9 +1,9 @@
 /* Keys that sign a domain's mail. */
 #include "node/admin/domains/dkim.h"
 #include "node/core/cluster/setting.h"
-#include "node/admin/admin.h"
 #include "node/transport/domain/check.h"
 #include "node/core/settings/dkim_keys.h"
+#include "store/binary.h"
 #include "store/command.pb-c.h"
 #include "store/domain_place.h"
 #include "store/domains.h"
@@ -27,13 +27,6 @@ static void keys_make(struct compute_job *job)
         k->made[SIGN_RSA] = sign_key_make(SIGN_RSA);
         k->made[SIGN_ED25519] = sign_key_make(SIGN_ED25519);
     }
-}
-
-static void setting_propose(struct admin_call *c, const char *setting, struct slice value)
-{
-    struct setting_command keys;
-    setting_command(&keys, setting, value);
-    admin_propose(c, &keys.command, "name", NULL);
 }
 
 /* The setting's text of the domain, copied; or the call fails. */
@@ -70,20 +63,18 @@ static void unsigned_aliases_each(struct admin_call *c, void (*each)(void *conte
 /* One command sets all keys. */
 struct keys_command {
     struct making *making;
-    struct arena arena;
     Merlion__Setting *list[1 + DOMAIN_ALIASES_MAX];
     size_t n;
 };
 
 static void keys_add(struct keys_command *k, struct new_keys *keys, struct slice old_text)
 {
-    struct buf text = {0};
-    Merlion__Setting *one = k->list[k->n++] = arena_alloc(&k->arena, sizeof *one);
+    AUTO_BUF text = {};
+    Merlion__Setting *one = k->list[k->n++] = PROTO_NEW(admin_arena(k->making->call), Setting, setting);
     dkim_keys_renew(k->making->call->host->services->replication, keys->setting, old_text, keys->made, &text);
-    merlion__setting__init(one);
     one->name = keys->setting;
-    one->value = (ProtobufCBinaryData){buf_len(&text), (uint8_t *)arena_str(&k->arena, buf_slice(&text))};
-    buf_close(&text);
+    one->value =
+        (ProtobufCBinaryData){buf_len(&text), (uint8_t *)arena_str(admin_arena(k->making->call), buf_slice(&text))};
 }
 
 /* An alias may have been removed or signed while the keys were generated. */
@@ -114,20 +105,18 @@ static void keys_propose(struct making *m, struct slice old_text)
     if (k.n > 1)
         m->call->after = aliases_note;
     admin_propose(m->call, &set.command, "name", NULL);
-    arena_close(&k.arena);
 }
 
 static void keys_made(struct task *t)
 {
     struct making *m = container_of(t, struct making, job.job.task);
-    struct buf old_text = {0};
+    AUTO_BUF old_text = {};
     admin_turn_begin(m->call);
     if (m->job.status)
         admin_fail(m->call, m->job.status, NULL, "the node is too busy to generate keys: try again later");
     else if (keys_load(m->call, m->of->setting, &old_text))
         keys_propose(m, buf_slice(&old_text));
     admin_turn_end(m->call);
-    buf_close(&old_text);
     for (struct new_keys *k = m->of; k < m->of + m->n; k++) {
         sign_key_free(&k->made[0]);
         sign_key_free(&k->made[1]);
@@ -156,13 +145,12 @@ void admin_dkim_generate(struct admin_call *c)
 static bool keys_count(struct admin_call *c, unsigned *n_r, bool *room_r)
 {
     char setting[300];
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct dkim_keys keys;
     bool there = keys_load(c, setting, &text);
     dkim_keys_read(buf_slice(&text), &keys);
     *n_r = keys.n;
     *room_r = dkim_keys_have_room(&keys, replication_trusted_ms(c->host->services->replication));
-    buf_close(&text);
     return there;
 }
 
@@ -234,10 +222,12 @@ static void domain_sign(struct admin_call *c)
 static void domain_unsign(struct admin_call *c)
 {
     char setting[300];
-    struct buf text = {0};
-    if (keys_load(c, setting, &text))
-        setting_propose(c, setting, SLICE_LITERAL(""));
-    buf_close(&text);
+    AUTO_BUF text = {};
+    struct setting_command keys;
+    if (!keys_load(c, setting, &text))
+        return;
+    setting_command(&keys, setting, SLICE_LITERAL(""));
+    admin_propose(c, &keys.command, "name", NULL);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

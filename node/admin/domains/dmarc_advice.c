@@ -10,7 +10,7 @@ static json_t *note_new(const char *domain, const char *step, struct report_dmar
     unsigned long long passed = t.messages - t.failed;
     bool passes = passed * 100 >= t.messages * PASSED_PERCENT_MIN;
     bool ready = passes && t.days >= DAYS_MIN;
-    struct buf what = {0};
+    AUTO_BUF what = {};
     buf_printf(&what, "%llu of %llu reported messages passed in %u day%s: ", passed, (unsigned long long)t.messages,
                t.days, t.days == 1 ? "" : "s");
     if (ready)
@@ -19,10 +19,8 @@ static json_t *note_new(const char *domain, const char *step, struct report_dmar
         buf_printf(&what, "wait for %d days of reports before you %s", DAYS_MIN, step);
     else
         buf_printf(&what, "look for your own senders among the failures (mailctl domain reports) before you %s", step);
-    json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:o, s:n}", "state", "note", "code", ready ? "tighten" : "wait",
-                            "type", "DMARC", "name", domain, "what", admin_text(buf_slice(&what)), "write");
-    buf_close(&what);
-    return row;
+    return json_pack("{s:s, s:s, s:s, s:s, s:o, s:n}", "state", "note", "code", ready ? "tighten" : "wait", "type",
+                     "DMARC", "name", domain, "what", admin_text(buf_slice(&what)), "write");
 }
 
 void admin_dmarc_advise(struct admin_call *c, json_t *records, const char *step)

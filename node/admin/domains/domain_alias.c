@@ -1,17 +1,16 @@
 /* mailctl domain alias add, list and remove. Main loop. */
 #include "node/admin/common/commands.h"
 #include "node/admin/common/mail.h"
+#include "node/admin/domains/dkim.h"
 #include "node/identity/access/access_walk.h"
 #include "node/admin/common/mentions.h"
 #include "node/admin/common/rename.h"
 #include "node/admin/common/text_check.h"
-#include "node/admin/domains/dkim.h"
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
 #include "node/admin/steps.h"
 #include "node/core/settings/dkim_keys.h"
 #include "store/command.pb-c.h"
-#include "store/domain_place.h"
 #include "store/domains.h"
 
 enum { PAGE_DOMAINS = 400 }; /* read for one answer */

@@ -5,7 +5,6 @@
 
 struct claim {
     struct pair_route_query query;
-    struct arena arena;
     struct admin_call *call;
     admin_handler *then;
 };
@@ -30,7 +29,6 @@ static void answered(struct task *t)
     if (claim->query.route.place != PAIR_REMOTE || is_free(claim->call, &claim->query))
         claim->then(claim->call);
     admin_turn_end(claim->call);
-    arena_close(&claim->arena);
     mem_free(claim);
 }
 
@@ -40,7 +38,7 @@ void domain_claim_check(struct admin_call *c, const char *argument, admin_handle
     *claim = (struct claim){
         .query = {.task.run = answered, .home = &c->host->loop->queue, .is_patient = true}, .call = c, .then = then};
     if (pair_any(c->host->services) &&
-        store_domain_form(&claim->arena, slice_str(arg(c, argument)), &claim->query.domain))
+        store_domain_form(admin_arena(c), slice_str(arg(c, argument)), &claim->query.domain))
         pair_route_query_start(c->host->services, &claim->query);
     else
         answered(&claim->query.task);

@@ -108,16 +108,14 @@ static int keys_reseal(const struct admin_call *c, struct store_view *v, struct 
         return 0;
     dkim_keys_read(text, &keys);
     for (unsigned i = 0; i < keys.n && rc == 0; i++) {
-        struct buf secret = {0};
-        struct buf sealed = {0};
+        AUTO_SECRET secret = {};
+        AUTO_BUF sealed = {};
         rc = secret_open(r, from, keys.key[i].sealed, &secret);
         if (rc == 0) {
             secret_seal(r, to, buf_slice(&secret), &sealed);
             keys.key[i].sealed = buf_slice(&sealed);
             dkim_key_write(&keys.key[i], out);
         }
-        buf_wipe(&secret);
-        buf_close(&sealed);
     }
     return rc;
 }
@@ -147,7 +145,7 @@ static bool is_repeated(const struct admin_call *c, struct store_view *v)
 
 static void rename_now(struct admin_call *c)
 {
-    struct buf keys = {0};
+    AUTO_BUF keys = {};
     struct store_view *v = text_check_argument(c, "new") ? admin_view(c) : NULL;
     if (!v)
         return;
@@ -162,7 +160,6 @@ static void rename_now(struct admin_call *c)
     } else {
         rename_propose(c, buf_slice(&keys));
     }
-    buf_close(&keys);
 }
 
 static void rename_prepare(struct admin_call *c)

@@ -7,7 +7,6 @@
 #include "node/admin/domains/domain_claim.h"
 #include "node/admin/domains/domain_removal.h"
 #include "node/admin/steps.h"
-#include "node/identity/directory/directory.h"
 #include "store/old_server.h"
 #include "store/domains.h"
 #include "store/safe_defaults.h"

@@ -8,7 +8,6 @@
 #include "node/admin/common/text_check.h"
 #include "node/admin/logins/session.h"
 #include "node/identity/auth/web_login.h"
-#include "node/identity/directory/directory.h"
 #include "node/core/runtime/address.h"
 #include "store/domain_limits.h"
 #include "store/lists.h"
@@ -39,8 +38,7 @@ void admin_domain_limits_add(struct store_view *v, struct slice domain, json_t *
 
 bool admin_new_user_quota(struct admin_call *c, uint64_t *quota_r)
 {
-    char lower[ADMIN_ADDRESS_MAX];
-    struct slice address = admin_lower(arg(c, "address"), lower);
+    struct slice address = arg_lower(c, "address");
     size_t at = slice_find(address, '@');
     *quota_r = admin_arg_size(&c->request, "quota");
     if (admin_arg_given(&c->request, "quota") || at == address.n)

@@ -1,5 +1,6 @@
 /* `domain move` and its subcommands. They only change and watch the move's record; the leader does the work (node/pairing/move). */
 #include "base/json.h"
+#include "base/json_string.h"
 #include "node/admin/common/mail.h"
 #include "node/admin/common/preview.h"
 #include "node/admin/steps.h"
@@ -16,19 +17,13 @@ enum { WATCH_MS = 100, UPDATE_ATTEMPTS = 20, PAUSE_MAX_S = 300, RATE_MIN = 64 <<
 
 static const char *domain_name(struct admin_call *c)
 {
-    char name[ADMIN_ADDRESS_MAX];
-    return arena_str(admin_arena(c), admin_lower(arg(c, "domain"), name));
+    return arena_str(admin_arena(c), arg_lower(c, "domain"));
 }
 
 /* NULL: the call has failed. */
 static struct store_view *view_synced(struct admin_call *c)
 {
     return admin_sync(c) ? admin_view(c) : NULL;
-}
-
-static bool phase_is(const json_t *row, const char *phase)
-{
-    return strcmp(json_get_text(row, "phase"), phase) == 0;
 }
 
 /* The mover reports nothing while writes are paused, so the last phases come from the ownership record. */
@@ -85,8 +80,7 @@ static bool peer_find(struct admin_call *c, struct checking *k)
     *k = (struct checking){.call = c, .domain = domain_name(c), .result = admin_own(c, json_object())};
     if (!v || pair_peer_find(v, arg(c, "to"), &k->peer) == 0)
         return v != NULL;
-    admin_fail(c, ERR_NOTFOUND, "see: mailctl pair list", "%s is not a paired cluster", arg(c, "to"));
-    return false;
+    return admin_refuse(c, ERR_NOTFOUND, "see: mailctl pair list", "%s is not a paired cluster", arg(c, "to"));
 }
 
 static bool check_run(struct admin_call *c, struct checking *k)
@@ -128,13 +122,12 @@ static void move_count(struct preview *p)
     const struct slice domain = admin_lower(admin_arg_string(p->request, "domain"), name);
     if (admin_arg_bool(p->request, "no_switch") || store_domain_place(p->view, domain) != DOMAIN_HERE)
         return;
-    json_t *ties = json_array();
+    json_auto_t *ties = json_array();
     preview_add_users(p, owner_domain(domain), &reconnect);
     preflight_ties(p->view, domain, ties);
     for (size_t i = 0; i < json_array_size(ties); i++)
         if (strcmp(json_get_text(json_array_get(ties, i), "severity"), FINDING_LOSS) == 0)
             preview_add(p, &cut, slice_str(json_get_text(json_array_get(ties, i), "subject")), 0, 0);
-    json_decref(ties);
 }
 ADMIN_PREVIEW(domain_move, move_count)
 
@@ -168,15 +161,16 @@ static bool order_commit(struct admin_call *c, json_t *order, bool is_new)
 /* True: it has ended the call. goal: a phase, or NULL for any. */
 static bool outcome_report(struct admin_call *c, json_t *row, const char *goal)
 {
-    const bool has_switched = phase_is(row, "switched") || phase_is(row, "finishing") || phase_is(row, "done");
-    if (!goal || phase_is(row, goal))
+    const bool has_switched = json_member_is(row, "phase", "switched") || json_member_is(row, "phase", "finishing") ||
+                              json_member_is(row, "phase", "done");
+    if (!goal || json_member_is(row, "phase", goal))
         admin_ok(c, json_incref(row));
     else if (has_switched && strcmp(goal, "done") != 0)
         admin_fail(c, ERR_CONFLICT, "move it back from there", "too late: the domain has switched to %s",
                    json_get_text(row, "to"));
-    else if (phase_is(row, "canceled"))
+    else if (json_member_is(row, "phase", "canceled"))
         admin_fail(c, ERR_CONFLICT, NULL, "the move was canceled");
-    else if (phase_is(row, "failed"))
+    else if (json_member_is(row, "phase", "failed"))
         admin_fail(c, ERR_CONFLICT, NULL, "the move has failed: %s", json_get_text(row, "error"));
     else if (json_get_bool(row, "stuck"))
         admin_fail(c, ERR_CONFLICT, CONTINUES_HINT, "the move is stuck: %s", json_get_text(row, "error"));
@@ -259,7 +253,7 @@ ADMIN_COROUTINE(move)
     const struct ownership o = store_ownership(admin_view(c), slice_str(k.domain));
     const bool is_active = last && !json_get_u64(last, "ended_ms"),
                is_same = json_get_u64(last, "cluster") == k.peer.cluster;
-    const bool is_done = is_same && phase_is(last, "done") && ownership_is_elsewhere(&o) &&
+    const bool is_done = is_same && json_member_is(last, "phase", "done") && ownership_is_elsewhere(&o) &&
                          o.move == json_get_u64(last, "id") &&
                          pair_route_find(admin_view(c), slice_str(k.domain)).cluster == k.peer.cluster;
     if (is_active && (!is_same || (json_get_bool(last, "canceled") && !ownership_is_elsewhere(&o)))) {
@@ -316,7 +310,7 @@ ADMIN_COROUTINE(status)
     int failing = 0;
     for (size_t i = 0; i < json_array_size(records); i++) {
         json_t *row = row_make(v, json_array_get(records, i));
-        failing += json_get_bool(row, "stuck") || phase_is(row, "failed");
+        failing += json_get_bool(row, "stuck") || json_member_is(row, "phase", "failed");
         json_array_append_new(rows, row);
     }
     admin_ok(c, json_pack("{s:o, s:i}", "moves", rows, "failing", failing));

@@ -4,19 +4,13 @@
 #include "node/transport/outbound/queue/plan/old_server.h"
 #include "store/queue.h"
 
-static bool is_none(struct slice text)
-{
-    return slice_eq(text, SLICE_LITERAL("none"));
-}
-
 const char *old_server_field_read(const json_t *given, struct buf *out)
 {
     struct old_server server;
-    struct err_detail ignored;
     struct slice text = slice_trim(slice_str(json_string_value(given)));
-    if (is_none(text))
+    if (slice_eq(text, SLICE_LITERAL("none")))
         return NULL;
-    if (old_server_parse(text, &server, &ignored) != 0)
+    if (old_server_parse(text, &server, nullptr) != 0)
         return "\"HOST[:PORT] [tls=may|none|require|verify|wrapped]\" or \"none\"";
     buf_append_slice(out, text);
     return NULL;
@@ -62,13 +56,12 @@ static void old_server_store(struct admin_call *c, const struct admin_scope *sco
     const char *tls = admin_arg_string(&c->request, "tls");
     struct old_server server;
     struct err_detail why = {{0}};
-    struct buf value = {0};
+    AUTO_BUF value = {};
     buf_printf(&value, "%s%s%s", host, tls ? " tls=" : "", tls ? tls : "");
     if (old_server_parse(buf_slice(&value), &server, &why) != 0)
         admin_fail(c, ERR_INVALID, "for example: old.example.org, 192.0.2.7:2525 or [2001:db8::7]:25", "%s", why.text);
     else
         admin_attribute_set(c, scope->owner, SLICE_LITERAL(ATTRIBUTE_OLD_SERVER), buf_slice(&value), "name");
-    buf_close(&value);
 }
 
 static void old_server_set(struct admin_call *c)
@@ -77,7 +70,7 @@ static void old_server_set(struct admin_call *c)
     struct admin_scope scope;
     if (!admin_scope_find(c, "name", SCOPE_DOMAIN, &scope))
         return;
-    if (is_none(slice_str(host)))
+    if (slice_eq(slice_str(host), SLICE_LITERAL("none")))
         old_server_remove(c, &scope);
     else
         old_server_store(c, &scope, host);

@@ -1,6 +1,5 @@
 /* What a domain publishes in DNS, and whether it does. */
 #include "node/admin/domains/publish.h"
-#include "node/admin/admin.h"
 #include "node/admin/domains/dmarc_advice.h"
 #include "node/admin/steps.h"
 #include "node/transport/domain/check.h"
@@ -22,11 +21,9 @@ static bool records_open(struct admin_call *c, struct domain_records *r)
 
 static json_t *record_text(const struct domain_record *r)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
     domain_record_write(r, &line);
-    json_t *text = admin_text(buf_slice(&line));
-    buf_close(&line);
-    return text;
+    return admin_text(buf_slice(&line));
 }
 
 /* ---- each node may show other certificates ----
@@ -35,7 +32,7 @@ static json_t *record_text(const struct domain_record *r)
 
 void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a)
 {
-    struct buf own = {0}, answer = {0};
+    AUTO_BUF own = {}, answer = {};
     char clients[256] = "";
     memcpy(clients, a->bytes, a->n < sizeof clients ? a->n : 0);
     buf_put_u8(&answer, tls_chain_write(t, hostname, &own));
@@ -44,8 +41,6 @@ void admin_chains_answer(struct tls *t, const char *hostname, struct asked *a)
     if (clients[0])
         tls_chain_write(t, clients, &answer);
     asked_answer(&a, buf_slice(&answer));
-    buf_close(&own);
-    buf_close(&answer);
 }
 
 struct domain_shown admin_chains_read(const struct question *q, uint64_t node)
@@ -148,8 +143,7 @@ static json_t *finding_row(const struct domain_finding *f)
 static json_t *notes_of(const struct list *findings, const unsigned *count)
 {
     json_t *notes = json_array();
-    for (const struct list *it = findings->next; it != findings; it = it->next) {
-        const struct domain_finding *f = container_of(it, struct domain_finding, place);
+    LIST_EACH_OF(const struct domain_finding, f, findings, place) {
         if (!is_to_write(f))
             continue;
         if (json_array_size(notes) == 0) {
@@ -175,8 +169,7 @@ static void found(void *arg, const struct list *findings)
     struct check *k = arg;
     unsigned count[FINDING_NOTE + 1] = {0};
     json_t *rows = json_array();
-    for (const struct list *it = findings->next; it != findings; it = it->next) {
-        const struct domain_finding *f = container_of(it, struct domain_finding, place);
+    LIST_EACH_OF(const struct domain_finding, f, findings, place) {
         json_array_append_new(rows, finding_row(f));
         count[f->state]++;
         if (f->dmarc_step)

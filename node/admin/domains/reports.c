@@ -39,11 +39,6 @@ struct reports_call {
 
 /* ---- the result: the pool ---- */
 
-static json_int_t total_of(const json_t *result, const char *list)
-{
-    return json_get_int(json_object_get(result, "totals"), list);
-}
-
 static void setup_explain(const struct reports_call *r, json_t *notes)
 {
     json_array_append_new(
@@ -60,7 +55,8 @@ static void setup_explain(const struct reports_call *r, json_t *notes)
 static json_t *notes_of(const struct reports_call *r, const json_t *result)
 {
     json_t *notes = json_array();
-    if (r->state == REPORT_SCAN_DONE && total_of(result, "reporters") + total_of(result, "unreadable") == 0)
+    const json_t *totals = json_object_get(result, "totals");
+    if (r->state == REPORT_SCAN_DONE && json_get_int(totals, "reporters") + json_get_int(totals, "unreadable") == 0)
         setup_explain(r, notes);
     if (json_get_int(result, "unauthenticated") && !r->scan.query.unauthenticated)
         json_array_append_new(notes, json_string("Unauthenticated reports may be forged, so they are only listed by "
@@ -73,7 +69,7 @@ static void result_build(struct reports_call *r)
     const struct report_query *q = &r->scan.query;
     if (r->state == REPORT_SCAN_DONE)
         r->totals = report_summary_dmarc(r->scan.summary);
-    json_t *summary = report_summary_json(r->scan.summary);
+    json_auto_t *summary = report_summary_json(r->scan.summary);
     report_summary_free(&r->scan.summary);
     r->result = json_pack("{s:o, s:o, s:I, s:o, s:b, s:o}", "domain", admin_text(slice_str(r->domain)), "address",
                           admin_text(slice_str(r->address)), "since_ms", (json_int_t)q->since_ms, "until_ms",
@@ -84,7 +80,6 @@ static void result_build(struct reports_call *r)
         admin_incomplete(r->result, json_sprintf("The scan stopped at its limit of %d reports or %d minutes. Choose a "
                                                  "shorter period with --since.",
                                                  REPORT_SUMMARY_REPORTS_MAX, SCAN_MINUTES_MAX));
-    json_decref(summary);
 }
 
 static void step_run(struct compute_job *job)
@@ -167,10 +162,8 @@ static bool query_read(struct reports_call *r)
                                .until_ms = INT64_MAX,
                                .unauthenticated = json_get_bool(c->request.args, "unauthenticated"),
                                .limit = limit ? (size_t)json_integer_value(limit) : LIMIT_DEFAULT};
-    if (q->limit < 1 || q->limit > REPORT_SUMMARY_LIMIT_MAX) {
-        admin_fail(c, ERR_INVALID, NULL, "--limit must be between 1 and %d", REPORT_SUMMARY_LIMIT_MAX);
-        return false;
-    }
+    if (q->limit < 1 || q->limit > REPORT_SUMMARY_LIMIT_MAX)
+        return admin_refuse(c, ERR_INVALID, NULL, "--limit must be between 1 and %d", REPORT_SUMMARY_LIMIT_MAX);
     if (!admin_times(c, &q->since_ms, &q->until_ms))
         return false;
     int64_t now_ms = replication_clock_ms(r->scan.services->replication);
@@ -216,14 +209,12 @@ static bool accounts_resolve(struct reports_call *r, struct store_view *v)
     static const char hint[] =
         "reports are read from a local mailbox. Create one with mailctl user add or mailctl alias "
         "add, or name the rua address with --address";
-    if (store_domain_place(v, slice_str(r->domain)) != DOMAIN_HERE) {
-        admin_fail(r->call, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", r->domain);
-        return false;
-    }
+    if (store_domain_place(v, slice_str(r->domain)) != DOMAIN_HERE)
+        return admin_refuse(r->call, ERR_NOTFOUND, "see: mailctl domain list", "no such domain: %s", r->domain);
     if (address_resolve(r, v))
         return true;
-    admin_fail(r->call, ERR_NOTFOUND, hint, "mail for %s is not delivered to a mailbox in this cluster", r->address);
-    return false;
+    return admin_refuse(r->call, ERR_NOTFOUND, hint, "mail for %s is not delivered to a mailbox in this cluster",
+                        r->address);
 }
 
 static bool accounts_find(struct reports_call *r)

@@ -115,7 +115,7 @@ static bool change_add(struct admin_call *c, struct arena *a, Merlion__Attribute
 {
     bool is_action = strcmp(argument, "action") == 0;
     const json_t *given = json_object_get(c->request.args, argument);
-    struct buf value = {0};
+    AUTO_BUF value = {};
     if (!given)
         return true;
     const char *expected =
@@ -126,17 +126,15 @@ static bool change_add(struct admin_call *c, struct arena *a, Merlion__Attribute
         attributes_command_add(a, set, owner,
                                slice_str(is_action ? policy_of(c)->action_attribute : policy_of(c)->except_attribute),
                                buf_slice(&value));
-    buf_close(&value);
     return !expected;
 }
 
 /* The patterns of an argument in their stored form. NULL: the call has failed. */
 static json_t *patterns_read(struct admin_call *c, const json_t *given)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     const char *expected = given ? policy_of(c)->except_read(given, &value) : NULL;
     json_t *patterns = expected ? NULL : admin_words(buf_slice(&value));
-    buf_close(&value);
     if (expected)
         admin_fail(c, ERR_INVALID, policy_of(c)->hint, "exceptions: expected %s", expected);
     return patterns;
@@ -144,10 +142,8 @@ static json_t *patterns_read(struct admin_call *c, const json_t *given)
 
 static bool patterns_edit(struct admin_call *c, json_t *patterns, const char *argument, bool add)
 {
-    json_t *given = patterns_read(c, json_object_get(c->request.args, argument));
-    bool valid = given && list_edit(c, patterns, given, add, "the exceptions");
-    json_decref(given);
-    return valid;
+    json_auto_t *given = patterns_read(c, json_object_get(c->request.args, argument));
+    return given && list_edit(c, patterns, given, add, "the exceptions");
 }
 
 static bool edits_exceptions(const struct admin_call *c)
@@ -159,22 +155,18 @@ static bool edits_exceptions(const struct admin_call *c)
 static bool edit_add(struct admin_call *c, struct arena *a, Merlion__AttributesSet *set, struct attribute_owner owner)
 {
     const struct slice name = slice_str(policy_of(c)->except_attribute);
-    struct slice before;
-    struct buf after = {0};
+    AUTO_BUF after = {};
     struct store_view *v = admin_view(c);
     if (!v)
         return false;
-    (void)store_attribute_get(v, owner, name, &before);
-    before = arena_copy(a, before);
-    json_t *patterns = admin_words(before);
+    const struct slice before = arena_copy(a, attribute_value(v, owner, policy_of(c)->except_attribute));
+    json_auto_t *patterns = admin_words(before);
     bool valid = patterns_edit(c, patterns, "remove_except", false) && patterns_edit(c, patterns, "add_except", true);
     const char *expected = valid ? policy_of(c)->except_read(patterns, &after) : NULL;
     if (expected)
         admin_fail(c, ERR_INVALID, policy_of(c)->hint, "exceptions: expected %s", expected);
     else if (valid)
         attribute_change_expect(a, attributes_command_add(a, set, owner, name, buf_slice(&after)), before);
-    json_decref(patterns);
-    buf_close(&after);
     return valid && !expected;
 }
 

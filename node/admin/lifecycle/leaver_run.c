@@ -47,8 +47,7 @@ static bool holder_read(struct lifecycle *l)
         return false;
     if (json_get_int(l->record, "lease") == lease && l->call->tries++ < STEPS_MAX)
         return true;
-    admin_fail(l->call, ERR_CONFLICT, SHOW_HINT, "the account was changed at the same time");
-    return false;
+    return admin_refuse(l->call, ERR_CONFLICT, SHOW_HINT, "the account was changed at the same time");
 }
 
 static bool lease_take(struct lifecycle *l, Merlion__Command *command)
@@ -161,13 +160,12 @@ Merlion__Command *lifecycle_leaver_secure(struct lifecycle *l)
 {
     if (!l->record)
         return NULL;
-    json_t *before = json_deep_copy(l->record);
+    json_auto_t *before = json_deep_copy(l->record);
     Merlion__Command *command = lifecycle_attributes(l);
     leaver_saved_erase(l, command, true);
     json_object_set_new(l->record, "forwards", json_false());
     json_object_del(json_object_get(l->record, "todo"), "forward");
     bool is_same = json_equal(before, l->record);
-    json_decref(before);
     return is_same ? NULL : lifecycle_record_write(l, command);
 }
 

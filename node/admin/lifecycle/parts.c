@@ -16,10 +16,8 @@ bool lifecycle_read(struct lifecycle *l)
     l->view = l->account.id ? admin_view(l->call) : admin_account_view(l->call, "address", &l->account);
     if (!l->view)
         return false;
-    if (store_account_get(l->view, l->account.id, &l->account) != 0) {
-        admin_fail(l->call, ERR_CONFLICT, "see: mailctl audit", "the account was removed at the same time");
-        return false;
-    }
+    if (store_account_get(l->view, l->account.id, &l->account) != 0)
+        return admin_refuse(l->call, ERR_CONFLICT, "see: mailctl audit", "the account was removed at the same time");
     l->record = leaver_record_get(l->view, l->account.id);
     return true;
 }

@@ -51,7 +51,7 @@ static struct slice target_now(const struct lifecycle *l, const json_t *target)
 static Merlion__Command *forward_next(struct lifecycle *l, const json_t *given)
 {
     const json_t *targets = json_object_get(given, "targets");
-    struct buf joined = {0};
+    AUTO_BUF joined = {};
     for (size_t i = 0; i < json_array_size(targets); i++) {
         struct slice target = target_now(l, json_array_get(targets, i));
         if (target.n == 0)
@@ -62,7 +62,6 @@ static Merlion__Command *forward_next(struct lifecycle *l, const json_t *given)
     struct store_forward is = lifecycle_forward(l);
     struct store_forward wanted = {arena_copy(&l->arena, buf_slice(&joined)), json_get_bool(given, "keep"),
                                    json_get_bool(given, "by_user")};
-    buf_close(&joined);
     bool same = slice_eq(is.targets, wanted.targets) &&
                 (wanted.targets.n == 0 || (is.keep == wanted.keep && is.by_user == wanted.by_user));
     return same ? NULL : forward_command(&l->arena, l->account.id, &wanted);
@@ -139,13 +138,12 @@ Merlion__Command *lifecycle_scripts_reinstate(struct lifecycle *l)
 /* forward: {targets, keep, by_user}, as for forward_next. */
 static void forward_keep(struct lifecycle *l, const json_t *forward)
 {
-    const json_t *targets = json_object_get(forward, "targets");
     bool keep = json_get_bool(forward, "keep");
-    for (size_t i = 0; i < json_array_size(targets); i++)
-        secured_item_keep(l, "forward", slice_str(json_get_text(json_array_get(targets, i), "address")),
-                          slice_str(keep ? "keeps a copy" : "keeps no copy"),
-                          json_pack("{s:O, s:b, s:b}", "target", json_array_get(targets, i), "keep", keep, "by_user",
-                                    json_get_bool(forward, "by_user")));
+    JSON_EACH(target, json_object_get(forward, "targets"))
+        secured_item_keep(
+            l, "forward", slice_str(json_get_text(target, "address")),
+            slice_str(keep ? "keeps a copy" : "keeps no copy"),
+            json_pack("{s:O, s:b, s:b}", "target", target, "keep", keep, "by_user", json_get_bool(forward, "by_user")));
 }
 
 /* was: as lifecycle_scripts_remember makes it. */

@@ -22,7 +22,7 @@ struct findings {
 /* kind: NULL if the element is a whole finding, and not just its name. */
 static void finding_add(struct findings *f, const char *kind, json_t *element)
 {
-    json_t *finding =
+    json_auto_t *finding =
         kind ? json_pack("{s:s, s:O, s:s}", "kind", kind, "name", element, "value", "") : json_incref(element);
     char *text = json_dumps(finding, JSON_COMPACT);
     if (text && !json_object_get(f->seen, text) && buf_len(&f->text) + strlen(text) + 2 <= ATTRIBUTE_VALUE_MAX) {
@@ -31,7 +31,6 @@ static void finding_add(struct findings *f, const char *kind, json_t *element)
         buf_append_str(&f->text, text);
     }
     free(text);
-    json_decref(finding);
 }
 
 static void findings_add(struct findings *f, const char *kind, const json_t *elements)

@@ -1,6 +1,7 @@
 /* Keeps what `user secure` removes; mailctl user secured list and restore. Main loop. */
 #include "node/admin/lifecycle/secured_items.h"
 
+#include "base/auto.h"
 #include "base/hash.h"
 #include "base/json.h"
 #include "node/admin/audit.h"
@@ -132,14 +133,13 @@ static bool row_add(void *rows, struct slice name, struct slice value)
 
 ADMIN_COROUTINE(secured_list)
 {
-    struct lifecycle l = {.call = c};
+    AUTO(lifecycle) l = {.call = c};
     if (lifecycle_read(&l)) {
         json_t *rows = json_array();
         store_attribute_each(l.view, owner_account(l.account.id), SLICE_LITERAL(SECURED_ITEM_ATTRIBUTE),
                              SLICE_LITERAL(""), row_add, rows);
         admin_ok(c, json_pack("{s:o, s:o}", "address", admin_text(l.account.address), "items", rows));
     }
-    lifecycle_close(&l);
 }
 
 /* ---- restoring ---- */
@@ -226,10 +226,8 @@ static bool items_restore(struct lifecycle *l)
 {
     const json_t *ids = json_object_get(l->call->request.args, "items");
     json_t *items = admin_own(l->call, json_object());
-    if (json_array_size(ids) > RESTORED_MAX) {
-        admin_fail(l->call, ERR_TOOBIG, NULL, "at most %d items can be restored at once", RESTORED_MAX);
-        return false;
-    }
+    if (json_array_size(ids) > RESTORED_MAX)
+        return admin_refuse(l->call, ERR_TOOBIG, NULL, "at most %d items can be restored at once", RESTORED_MAX);
     for (size_t i = 0; i < json_array_size(ids); i++) {
         const char *id = json_string_value(json_array_get(ids, i));
         json_t *item = admin_own(l->call, json_parse(lifecycle_attribute(l, attribute_of(l, id)), JSON_ALLOW_NUL));
@@ -240,18 +238,17 @@ static bool items_restore(struct lifecycle *l)
     }
     json_object_update_new(admin_result(l->call),
                            json_pack("{s:o, s:[]}", "address", admin_text(l->account.address), "items"));
-    for (void *at = json_object_iter(items); at; at = json_object_iter_next(items, at))
-        if (!item_restore(l, json_object_iter_key(at), json_object_iter_value(at)))
+    JSON_EACH_MEMBER(key, value, items)
+        if (!item_restore(l, key, value))
             return false;
     return true;
 }
 
 ADMIN_COROUTINE(secured_restore)
 {
-    struct lifecycle l = {.call = c};
+    AUTO(lifecycle) l = {.call = c};
     if (lifecycle_read(&l) && items_restore(&l))
         admin_done(c);
-    lifecycle_close(&l);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -80,9 +80,8 @@ static int reply_take(struct admin_call *c, struct lifecycle *l, struct err_deta
 
 static bool is_handed_to(const struct lifecycle *l, uint64_t colleague)
 {
-    const json_t *handed = json_object_get(l->record, "handed");
-    for (size_t i = 0; i < json_array_size(handed); i++)
-        if (json_get_u64(json_array_get(handed, i), "id") == colleague)
+    JSON_EACH(item, json_object_get(l->record, "handed"))
+        if (json_get_u64(item, "id") == colleague)
             return true;
     return false;
 }
@@ -277,13 +276,12 @@ static void order_run(struct admin_call *c, struct lifecycle *l)
 
 ADMIN_COROUTINE(user_leave)
 {
-    struct lifecycle l = {.call = c};
+    AUTO(lifecycle) l = {.call = c};
     bool is_ready = leaver_read(&l);
     if (is_ready && is_given(c, "step"))
         leaver_duty_run(&l);
     else if (is_ready)
         order_run(c, &l);
-    lifecycle_close(&l);
 }
 
 /* ---- user reinstate ---- */

@@ -158,9 +158,7 @@ static int relay_setting_retarget(struct admin_call *c, const char *name, struct
         before = arena_copy(admin_arena(c), before);
     senders_retarget(c, v, before, &after);
     store_view_close(&v);
-    setting_command(&set, name, buf_slice(&after));
-    set.one.has_expected = true;
-    set.one.expected = (ProtobufCBinaryData){before.n, (uint8_t *)before.p};
+    setting_swap_command(&set, name, buf_slice(&after), before);
     rc = slice_eq(before, buf_slice(&after)) ? 0 : admin_try(c, &set.command, outcome);
     return rc;
 }
@@ -207,11 +205,9 @@ static bool keep_login_check(struct admin_call *c, int64_t *until_ms_r)
         return true;
     if (!admin_end_from_call(c, "keep_login", admin_now_ms(c), until_ms_r))
         return false;
-    if (*until_ms_r == 0 || admin_arg_bool(&c->request, "no_alias")) {
-        admin_fail(c, ERR_INVALID, "see: mailctl user rename --help",
-                   "the old address can log in only for a limited time, and only if it stays as an alias");
-        return false;
-    }
+    if (*until_ms_r == 0 || admin_arg_bool(&c->request, "no_alias"))
+        return admin_refuse(c, ERR_INVALID, "see: mailctl user rename --help",
+                            "the old address can log in only for a limited time, and only if it stays as an alias");
     return true;
 }
 
@@ -273,13 +269,12 @@ static bool rename_prepare(struct admin_call *c, struct old_login *login)
     if (!v || store_account_find(v, slice_str(arg(c, "old")), &account) != 0 || !is_destination(v, to))
         return v != NULL;
     bool leaves = !slice_eq(address_domain(account.address), address_domain(to));
-    if (leaves && account_uses_directory(v, &account, NULL)) {
-        admin_fail(c, ERR_CONFLICT,
-                   "add a user in the other domain and share the mail (mailctl share add), or first run mailctl "
-                   "directory remove",
-                   "%s is managed by its domain's directory, and cannot move to another domain", arg(c, "old"));
-        return false;
-    }
+    if (leaves && account_uses_directory(v, &account, NULL))
+        return admin_refuse(
+            c, ERR_CONFLICT,
+            "add a user in the other domain and share the mail (mailctl share add), or first run mailctl "
+            "directory remove",
+            "%s is managed by its domain's directory, and cannot move to another domain", arg(c, "old"));
     if (leaves && !networks_move_check(c, v, &account, address_domain(to)))
         return false;
     login->since_s = address_tenure_start(v, &account);

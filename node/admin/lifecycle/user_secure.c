@@ -124,10 +124,9 @@ static bool sender_rule_report(void *l, struct slice name, struct slice value)
 /* What a leaver's undo would have restored. */
 static void saved_report(json_t *report, struct lifecycle *l)
 {
-    const json_t *targets = json_object_get(lifecycle_was(l, "forward"), "targets");
     struct slice reply = lifecycle_attribute(l, LEAVER_VACATION_ATTRIBUTE);
-    for (size_t i = 0; i < json_array_size(targets); i++)
-        json_array_append(json_object_get(report, "forward"), json_object_get(json_array_get(targets, i), "address"));
+    JSON_EACH(target, json_object_get(lifecycle_was(l, "forward"), "targets"))
+        json_array_append(json_object_get(report, "forward"), json_object_get(target, "address"));
     if (reply.n)
         lifecycle_removed(l, "vacation", slice_str(json_get_text(lifecycle_was(l, "vacation"), "subject")), reply);
 }
@@ -167,8 +166,8 @@ static bool step_end(struct admin_call *c, struct lifecycle *l)
 {
     if (c->tries++ < STEPS_MAX)
         return lifecycle_read(l);
-    admin_fail(c, ERR_CONFLICT, REPEAT_HINT, "there is more to undo, or the account is being changed at the same time");
-    return false;
+    return admin_refuse(c, ERR_CONFLICT, REPEAT_HINT,
+                        "there is more to undo, or the account is being changed at the same time");
 }
 
 static bool credentials_revoke(struct admin_call *c, struct lifecycle *l)
@@ -188,12 +187,11 @@ static bool credentials_revoke(struct admin_call *c, struct lifecycle *l)
 
 ADMIN_COROUTINE(user_revoke)
 {
-    struct lifecycle l = {.call = c};
+    AUTO(lifecycle) l = {.call = c};
     if (revocation_begin(c, &l) && credentials_revoke(c, &l)) {
         revocation_todos_add(admin_result(c), l.view, &l.account);
         admin_done_on_all(c);
     }
-    lifecycle_close(&l);
 }
 
 /* The lock makes the leader destroy push subscriptions too, so one that is gone is no failure. */
@@ -203,8 +201,7 @@ static bool object_destroy(struct admin_call *c, const Merlion__Command *command
     int rc = admin_try(c, command, &outcome);
     if (rc == 0 || rc == ERR_NOTFOUND)
         return true;
-    admin_fail(c, rc, REPEAT_HINT, "%s", outcome.why.text);
-    return false;
+    return admin_refuse(c, rc, REPEAT_HINT, "%s", outcome.why.text);
 }
 
 /* What a command removes is stored first. Only the lock does not wait for that. */
@@ -286,13 +283,12 @@ static bool account_secure(struct admin_call *c, struct lifecycle *l)
 
 ADMIN_COROUTINE(user_secure)
 {
-    struct lifecycle l = {.call = c};
+    AUTO(lifecycle) l = {.call = c};
     admin_old_login_follow(c);
     password_hash_unknown(c->password);
     admin_directory_lock_take(c, admin_wake); /* the directory sync must not lift this lock */
     if (admin_wait(c) && revocation_begin(c, &l) && account_secure(c, &l))
         admin_done_on_all(c);
-    lifecycle_close(&l);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -46,13 +46,12 @@ json_t *app_password_protocols_write(uint8_t protocols)
 
 bool app_password_networks_read(const json_t *given, struct app_password *p)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     const bool valid = !given || json_is_null(given) ||
                        (networks_json_read(given, &text) && buf_len(&text) <= APP_PASSWORD_NETWORKS_MAX);
     const struct slice list = buf_slice(&text);
     if (valid && list.n > 0 && !slice_eq(list, SLICE_LITERAL("any")))
         (void)snprintf(p->networks, sizeof p->networks, "%.*s", (int)list.n, (const char *)list.p);
-    buf_close(&text);
     return valid;
 }
 

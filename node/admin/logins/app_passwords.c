@@ -56,7 +56,7 @@ static const struct app_password *named_find(struct admin_call *c, const struct 
 /* Replaces the user's list, unless another command has changed it meanwhile. notify: sessions may have to end. */
 static void list_propose(struct admin_call *c, const struct user *u, const struct app_passwords *list, bool notify)
 {
-    struct buf before = {0}, after = {0};
+    AUTO_BUF before = {}, after = {};
     app_passwords_encode(&u->list, &before);
     app_passwords_encode(list, &after);
     const struct admin_attribute_replacement r = {.owner = owner_account(u->account),
@@ -67,8 +67,6 @@ static void list_propose(struct admin_call *c, const struct user *u, const struc
                                                   .hint =
                                                       "another command changed the user at the same time: try again"};
     admin_attribute_replace(c, &r, "address");
-    buf_close(&before);
-    buf_close(&after);
 }
 
 static json_t *row_make(const struct app_password *p, uint32_t last_used, uint32_t now)
@@ -94,16 +92,14 @@ static bool name_arg(struct admin_call *c, const struct user *u, struct app_pass
         while (app_passwords_find_name(&u->list, slice_str(p->name)));
         return true;
     }
-    if (!app_password_name_valid(name)) {
-        admin_fail(c, ERR_INVALID, ADD_HINT, "the name must be one line of up to %d bytes, without spaces at the ends",
-                   APP_PASSWORD_NAME_MAX);
-        return false;
-    }
-    if (app_passwords_find_name(&u->list, name)) {
-        admin_fail(c, ERR_EXISTS, "choose another name, or first run: mailctl user app-password remove ADDRESS NAME",
-                   "%s already has an app password named \"%s\"", arg(c, "address"), arg(c, "name"));
-        return false;
-    }
+    if (!app_password_name_valid(name))
+        return admin_refuse(c, ERR_INVALID, ADD_HINT,
+                            "the name must be one line of up to %d bytes, without spaces at the ends",
+                            APP_PASSWORD_NAME_MAX);
+    if (app_passwords_find_name(&u->list, name))
+        return admin_refuse(c, ERR_EXISTS,
+                            "choose another name, or first run: mailctl user app-password remove ADDRESS NAME",
+                            "%s already has an app password named \"%s\"", arg(c, "address"), arg(c, "name"));
     memcpy(p->name, name.p, name.n);
     return true;
 }
@@ -118,14 +114,12 @@ static bool protocols_arg(struct admin_call *c, struct app_password *p)
 
 static bool networks_arg(struct admin_call *c, struct app_password *p)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     const json_t *given = json_object_get(c->request.args, "networks");
     if (app_password_networks_read(given, p))
         return true;
-    admin_fail(c, ERR_INVALID, ADD_HINT, "--networks: expected %s",
-               networks_expected(APP_PASSWORD_NETWORKS_EXPECTED, given, &text));
-    buf_close(&text);
-    return false;
+    return admin_refuse(c, ERR_INVALID, ADD_HINT, "--networks: expected %s",
+                        networks_expected(APP_PASSWORD_NETWORKS_EXPECTED, given, &text));
 }
 
 static bool expires_arg(struct admin_call *c, struct app_password *p)
@@ -135,11 +129,9 @@ static bool expires_arg(struct admin_call *c, struct app_password *p)
     if (!text[0] || strcmp(text, "never") == 0)
         return true;
     if (future_time_parse(text, (int64_t)p->created * 1000, false, &expires_ms) != 0 ||
-        expires_ms / 1000 <= p->created || expires_ms / 1000 > UINT32_MAX) {
-        admin_fail(c, ERR_INVALID, ADD_HINT,
-                   "--expires %s: expected a duration such as 12h or 90d, or a future date before 2106", text);
-        return false;
-    }
+        expires_ms / 1000 <= p->created || expires_ms / 1000 > UINT32_MAX)
+        return admin_refuse(c, ERR_INVALID, ADD_HINT,
+                            "--expires %s: expected a duration such as 12h or 90d, or a future date before 2106", text);
     p->expires = (uint32_t)(expires_ms / 1000);
     return true;
 }

@@ -12,7 +12,7 @@
 
 bool networks_json_read(const json_t *given, struct buf *out)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     bool valid = true;
     buf_append_slice(&text, slice_str(json_string_value(given)));
     for (size_t i = 0; valid && i < json_array_size(given); i++) {
@@ -21,7 +21,6 @@ bool networks_json_read(const json_t *given, struct buf *out)
         buf_printf(&text, "%s ", valid ? item : "");
     }
     valid = valid && networks_parse(buf_slice(&text), out);
-    buf_close(&text);
     return valid;
 }
 
@@ -38,8 +37,7 @@ const char *networks_expected(const char *rule, const json_t *given, struct buf 
     buf_clear(out);
     buf_printf(out, "%s%s", rule, bad.n ? "; invalid entry: " : "");
     admin_text_append(out, bad);
-    buf_append_byte(out, 0);
-    return (const char *)buf_slice(out).p;
+    return buf_terminate(out);
 }
 
 const char *network_limits_change(struct slice before, const json_t *changes, struct buf *out)
@@ -83,27 +81,17 @@ json_t *networks_field_write(struct slice stored)
 
 /* ---- the commands ---- */
 
-static bool is_for_domain(struct admin_call *c)
-{
-    return admin_arg_given(&c->request, "name");
-}
-
-static const char *owner_argument(struct admin_call *c)
-{
-    return is_for_domain(c) ? "name" : "address";
-}
-
 static void limits_show(struct admin_call *c, json_t *data)
 {
     struct admin_scope scope;
     struct store_account author;
     json_t *rows = json_array();
     json_object_set_new(data, "protocols", rows);
-    struct store_view *v = admin_scope_if_possible(c, owner_argument(c), SCOPE_USER | SCOPE_DOMAIN, &scope);
+    struct store_view *v = admin_scope_if_possible(c, admin_owner_argument(c), SCOPE_USER | SCOPE_DOMAIN, &scope);
     if (!v)
         return;
     const struct network_limits limits = network_limits_of_owner(v, scope.owner);
-    const struct slice own = is_for_domain(c) ? limits.domain : limits.user;
+    const struct slice own = admin_is_for_domain(c) ? limits.domain : limits.user;
     for (const char *const *name = network_scopes; *name; name++) {
         const char *set_by = NULL;
         const struct slice list = network_limits_find(limits, *name, &set_by);
@@ -127,9 +115,8 @@ static bool widening_check(struct admin_call *c, struct store_view *v, struct at
         if (networks_cover(network_limits_find(before, *scope, NULL), list) ||
             (!is_own && networks_cover(network_limits_find(of_domain, *scope, NULL), list)))
             continue;
-        admin_fail(c, ERR_DENIED, NULL, "%s: only an administrator can allow networks beyond %s limit", *scope,
-                   is_own ? "your own" : "the domain's");
-        return false;
+        return admin_refuse(c, ERR_DENIED, NULL, "%s: only an administrator can allow networks beyond %s limit", *scope,
+                            is_own ? "your own" : "the domain's");
     }
     return true;
 }
@@ -150,10 +137,9 @@ bool networks_move_check(struct admin_call *c, struct store_view *v, const struc
         else if (!networks_cover(to, from) && !networks_cover(to, after))
             why = "keeps the user's own login networks, which exceed the new domain's limit";
     }
-    if (why && c->principal.role != ROLE_ADMINISTRATOR) {
-        admin_fail(c, ERR_DENIED, NULL, "only an administrator can rename this user, because the rename %s", why);
-        return false;
-    }
+    if (why && c->principal.role != ROLE_ADMINISTRATOR)
+        return admin_refuse(c, ERR_DENIED, NULL, "only an administrator can rename this user, because the rename %s",
+                            why);
     if (why)
         admin_note(admin_result(c), json_sprintf("The rename %s. See: mailctl user networks %s", why, arg(c, "new")));
     return true;
@@ -161,7 +147,7 @@ bool networks_move_check(struct admin_call *c, struct store_view *v, const struc
 
 static void limits_replace(struct admin_call *c, struct store_view *v, struct attribute_owner owner)
 {
-    struct buf after = {0};
+    AUTO_BUF after = {};
     const struct slice before = attribute_value(v, owner, NETWORKS_ATTRIBUTE);
     const char *invalid = network_limits_change(before, c->request.args, &after);
     if (invalid) {
@@ -176,22 +162,22 @@ static void limits_replace(struct admin_call *c, struct store_view *v, struct at
                                                       .notify = true};
         c->after = limits_show;
         c->finish = admin_confirm_on_all;
-        admin_attribute_replace(c, &r, owner_argument(c));
+        admin_attribute_replace(c, &r, admin_owner_argument(c));
     }
-    buf_close(&after);
 }
 
 static void networks(struct admin_call *c)
 {
     struct admin_scope scope;
-    struct store_view *v = admin_scope_find(c, owner_argument(c), is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope);
+    struct store_view *v =
+        admin_scope_find(c, admin_owner_argument(c), admin_is_for_domain(c) ? SCOPE_DOMAIN : SCOPE_USER, &scope);
     if (!v)
         return;
     if (!admin_request_only_looks(&c->request)) {
         limits_replace(c, v, scope.owner);
         return;
     }
-    json_t *data = json_pack("{s:s}", owner_argument(c), arg(c, owner_argument(c)));
+    json_t *data = json_pack("{s:s}", admin_owner_argument(c), arg(c, admin_owner_argument(c)));
     limits_show(c, data);
     admin_ok(c, data);
 }

@@ -3,7 +3,6 @@
 #include "base/json.h"
 #include "node/admin/logins/session.h"
 #include "node/identity/access/access.h"
-#include "node/admin/admin.h"
 #include "node/admin/logins/web_logins.h"
 #include "node/admin/steps.h"
 #include "protocol/admin/result.h"
@@ -63,7 +62,7 @@ static bool owner_take(struct sessions_flow *f, const json_t *rows)
 /* Asks all nodes for the chosen sessions, and to end them if `ends`. The result is as from admin_own. */
 static json_t *sessions_collect(const struct sessions_flow *f, bool ends)
 {
-    struct question q = {.kind = QUESTION_SESSIONS, .wait_ms = WAIT_MS, .about_users = true};
+    AUTO(question) q = {.kind = QUESTION_SESSIONS, .wait_ms = WAIT_MS, .about_users = true};
     buf_put_u8(&q.ask, ends);
     session_choice_write(&q.ask, &f->choice);
     (void)admin_ask(f->call, &q);
@@ -81,7 +80,6 @@ static json_t *sessions_collect(const struct sessions_flow *f, bool ends)
                              json_sprintf("Sessions on nodes that did not respond %s.",
                                           ends ? "may still be open: try again, or lock the user" : "are not listed"));
     }
-    question_close(&q);
     json_object_set_new(data, "total", json_integer(n));
     return data;
 }

@@ -43,13 +43,12 @@ static json_t *qr_rows(struct slice text)
 
 static void secret_add(const struct totp_call *t, json_t *data)
 {
-    struct buf uri = {0};
+    AUTO_SECRET uri = {};
 
     totp_uri(slice_str(t->user.name), t->request.secret, &uri);
     json_object_set_new(data, "secret", json_string(t->request.secret));
     json_object_set_new(data, "uri", admin_text(buf_slice(&uri)));
     json_object_set_new(data, "qr", qr_rows(buf_slice(&uri)));
-    buf_wipe(&uri);
 }
 
 static void recovery_codes_add(const struct totp_request *r, json_t *data)
@@ -149,9 +148,8 @@ static bool code_read(struct admin_call *c, struct totp_input *input_r)
 
     if (!code || totp_input_parse(slice_str(code), input_r))
         return true;
-    admin_fail(c, ERR_INVALID, "a code has 6 digits; a recovery code has 4 groups of 4 characters",
-               "CODE is malformed");
-    return false;
+    return admin_refuse(c, ERR_INVALID, "a code has 6 digits; a recovery code has 4 groups of 4 characters",
+                        "CODE is malformed");
 }
 
 static void request_start(struct admin_call *c)

@@ -34,11 +34,9 @@ const char *totp_policy_field_read(const json_t *given, struct buf *out)
 
 static json_t *roles_write(unsigned roles)
 {
-    struct buf words = {0};
+    AUTO_BUF words = {};
     second_factor_roles_format(roles, &words);
-    json_t *names = admin_words(buf_slice(&words));
-    buf_close(&words);
-    return names;
+    return admin_words(buf_slice(&words));
 }
 
 /* ---- the command ---- */
@@ -58,7 +56,7 @@ static void policy_show(struct admin_call *c, json_t *data)
 static void policy_set(struct admin_call *c, struct attribute_owner owner, unsigned roles)
 {
     struct arena *arena = admin_arena(c);
-    struct buf words = {0};
+    AUTO_BUF words = {};
     Merlion__Command command;
     Merlion__AttributesSet *set = attributes_command(arena, &command);
     set->notify = true;
@@ -67,7 +65,6 @@ static void policy_set(struct admin_call *c, struct attribute_owner owner, unsig
     c->after = policy_show;
     c->finish = admin_confirm_on_all;
     admin_propose(c, &command, "scope", NULL);
-    buf_close(&words);
 }
 
 static void user_totp_policy(struct admin_call *c)

@@ -23,6 +23,7 @@
 #include "node/identity/access/access.h"
 #include "protocol/mime/opaque.h"
 #include "protocol/mime/summary.h"
+#include "store/command_of.h"
 #include "store/deleted_folders.h"
 
 enum { LIST_MAX = 2000, LOOKS = 500, TELL_MS = 1000, RUN_MAX = 100 /* messages of one note */ };
@@ -153,13 +154,12 @@ static void row_list(struct deleted *d, struct store_view *v, const struct store
 
 static json_t *row_of(struct deleted *d, struct slice mailbox)
 {
-    char *name = mem_strndup(mailbox);
+    AUTO_FREE char *name = mem_strndup(mailbox);
     json_t *row = json_object_get(d->by_name, name);
     if (!row) {
         row = json_pack("{s:o, s:i, s:i}", "mailbox", admin_text(mailbox), "messages", 0, "size", 0);
         json_object_set_new_nocheck(d->by_name, name, row);
     }
-    mem_free(name);
     return row;
 }
 
@@ -229,10 +229,9 @@ static bool look(void *arg, struct store_view *v)
 static void finish(struct deleted *d)
 {
     const size_t folders = json_array_size(json_object_get(admin_result(d->call), "folders"));
-    JSON_EACH_MEMBER(name, row, d->by_name) {
-        if (json_integer_value(json_object_get(row, "messages")))
+    JSON_EACH_MEMBER(name, row, d->by_name)
+        if (json_get_int(row, "messages"))
             json_array_append(d->rows, row);
-    }
     json_t *data = json_pack("{s:O}", "mail", d->rows);
     if (d->is_list) {
         json_object_set_new(data, "shown", json_integer((json_int_t)json_array_size(d->rows)));
@@ -291,7 +290,7 @@ static void end(struct deleted *d, int status, const char *why)
 /* For mailctl trace. Messages `from` to `to` of those found came from one mailbox into one, and keep their order. */
 static void run_note(const struct deleted *d, const Merlion__Result *r, unsigned from, unsigned to)
 {
-    struct uid_set was = {0}, is = {0};
+    AUTO(uid_set) was = {}, is = {};
     struct note n;
     for (unsigned i = from; i < to; i++) {
         uid_set_add(&was, d->found[i].which.uid, d->found[i].which.uid);
@@ -306,8 +305,6 @@ static void run_note(const struct deleted *d, const Merlion__Result *r, unsigned
     note_number(&n, NOTE_TARGET, r->account_mailbox[from]);
     note_uids(&n, NOTE_UIDS_TO, &is);
     trace_add(d->call->host->services->trace, &n);
-    uid_set_close(&was);
-    uid_set_close(&is);
 }
 
 static bool goes_on(const struct deleted *d, const Merlion__Result *r, unsigned from, unsigned i)
@@ -465,10 +462,8 @@ ADMIN_COROUTINE(undelete)
 
 static void user_set(struct admin_call *c, Merlion__UserSet *op)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
     op->address = (char *)(uintptr_t)admin_arg_string(&c->request, "address");
-    command.op_case = MERLION__COMMAND__OP_USER_SET;
-    command.user_set = op;
+    Merlion__Command command = COMMAND_OF(USER_SET, user_set, op);
     admin_propose(c, &command, "address", "see: mailctl user list");
 }
 

@@ -115,10 +115,8 @@ bool deleted_folders_restore(struct admin_call *c, bool is_listed)
         struct admin_outcome outcome;
         const json_t *deletion = json_array_get(s.deletions, i);
         int rc = folder_restore(c, a.id, deletion, &outcome);
-        if (rc && !outcome.refused) {
-            admin_fail(c, rc, "run the command again to resume", "%s", outcome.why.text);
-            return false;
-        }
+        if (rc && !outcome.refused)
+            return admin_refuse(c, rc, "run the command again to resume", "%s", outcome.why.text);
         if (rc) {
             admin_incomplete(admin_result(c),
                              json_sprintf("The folder %s and those deleted before it were not re-created: %s.",

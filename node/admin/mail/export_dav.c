@@ -107,7 +107,7 @@ static void retained_read(struct page *p, struct slice after)
 int export_dav_page(struct store_view *v, const struct export_dav_order *order, json_t **page_r, struct err_detail *e)
 {
     struct page p = {.view = v, .order = order};
-    struct buf after = {0};
+    AUTO_BUF after = {};
     if (order->is_retained && order->id <= 1)
         p.collection = (struct dav_collection){.id = 1, .kind = order->kind ? (uint8_t)order->kind : DAV_KIND_CALENDAR};
     else if (order->is_retained && order->id == 2 && !order->kind)
@@ -124,7 +124,6 @@ int export_dav_page(struct store_view *v, const struct export_dav_order *order, 
                                      !p.has_more, "next", "id", (json_int_t)p.collection.id + !p.has_more, "after",
                                      p.has_more ? admin_base64(buf_slice(&p.position)) : NULL));
     *page_r = p.data ? p.data : json_object();
-    buf_close(&after);
     buf_close(&p.position);
     arena_close(&p.arena);
     if (p.status == ERR_BUSY)

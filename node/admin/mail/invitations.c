@@ -22,7 +22,7 @@ static int part_read(struct invitations *v, const struct body_hash *hash, const 
 int invitations_apply(struct invitations *v, const struct mail_hit *h)
 {
     struct mime_record part;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     CRASH_MESSAGE(.hash = h->hash);
     if (mime_summary_check(h->summary) != 0 || !imip_part_find(h->summary, &part))
         return 0;
@@ -30,7 +30,7 @@ int invitations_apply(struct invitations *v, const struct mail_hit *h)
     v->unreadable += rc == ERR_NOTFOUND;
     if (rc)
         return rc == ERR_NOTFOUND || invitations_are_waiting(v) ? 0 : rc;
-    json_t *from = mail_from_address(h->summary);
+    json_auto_t *from = mail_from_address(h->summary);
     struct withdrawal w = {.account = h->account.id,
                            .is_undo = v->is_undo,
                            .is_purge = v->is_purge,
@@ -40,8 +40,6 @@ int invitations_apply(struct invitations *v, const struct mail_hit *h)
                            .received_ms = h->received_ms};
     rc = withdrawal_run(v->services, &w);
     v->events += w.has_changed;
-    json_decref(from);
-    arena_close(&arena);
     v->unreadable += rc == ERR_NOSPACE; /* a purge is a way to make room, so it must go on */
     return rc == ERR_NOSPACE ? 0 : rc;
 }

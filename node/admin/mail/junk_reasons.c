@@ -81,10 +81,8 @@ static void flagged_read(struct slice checks, json_t *reasons)
     const struct slice prefix = SLICE_LITERAL("flagged=");
     while (checks.n) {
         struct slice word = slice_word(&checks);
-        for (struct slice rest = slice_from(word, prefix.n); slice_istarts(word, prefix) && rest.n;) {
-            struct slice reason = split_next(&rest, ',');
-            json_array_append_new(reasons, admin_text(reason));
-        }
+        for (struct slice rest = slice_from(word, prefix.n); slice_istarts(word, prefix) && rest.n;)
+            json_array_append_new(reasons, admin_text(split_next(&rest, ',')));
     }
 }
 

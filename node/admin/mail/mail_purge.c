@@ -182,7 +182,7 @@ static void change_trace(const struct change *c, const struct uid_set *before, u
 
 static void result_count(struct change *c, const Merlion__Result *r)
 {
-    struct uid_set before = {0}, after = {0};
+    AUTO(uid_set) before = {}, after = {};
     uint64_t target = 0;
     for (size_t i = 0; i < r->n_uids; i++)
         uid_set_add(&before, r->uids[i]->first, r->uids[i]->last);
@@ -197,8 +197,6 @@ static void result_count(struct change *c, const Merlion__Result *r)
     }
     c->purge->changed += uid_set_count(&before);
     change_trace(c, &before, target, &after);
-    uid_set_close(&before);
-    uid_set_close(&after);
 }
 
 static void purge_stop(struct purge *p, int status, const char *why)
@@ -407,9 +405,8 @@ static bool has_changed(const struct purge *p)
 
 static void undo_write(const struct purge *p, struct buf *out)
 {
-    json_t *id = id_json(p);
+    json_auto_t *id = id_json(p);
     buf_printf(out, "mailctl undelete matching --purge %s", json_string_value(id));
-    json_decref(id);
     if (!p->id)
         criteria_write(p, out);
 }
@@ -506,8 +503,7 @@ static void fail(const struct purge *p)
         buf_append_str(&hint, ". To undo this run: ");
         undo_write(p, &hint);
     }
-    buf_append_byte(&hint, '\0');
-    admin_fail(p->call, p->status, (const char *)buf_slice(&hint).p, "%s; messages %s before that: %llu", p->error.text,
+    admin_fail(p->call, p->status, buf_terminate(&hint), "%s; messages %s before that: %llu", p->error.text,
                outcomes[p->kind], (unsigned long long)p->changed);
 }
 
@@ -531,12 +527,11 @@ static void purge_end(struct purge *p)
         p->status = err_set(&p->error, ERR_QUOTA, "over quota, or the mailbox is full (see mailctl user quota): %.*s",
                             (int)buf_len(&users), (const char *)buf_slice(&users).p);
     }
-    json_t *id = id_json(p);
+    json_auto_t *id = id_json(p);
     if (p->changed)
         log_event(LOG_INFO, "matching mail changed", LOG_S("verb", p->call->request.verb->name),
                   LOG_U("messages", p->changed), LOG_U("first_index", p->first_entry),
                   LOG_U("last_index", p->last_entry), LOG_S("purge", json_string_value(id)));
-    json_decref(id);
     if (p->status && !(p->dry_run && p->status == ERR_QUOTA))
         fail(p);
     else
@@ -591,14 +586,11 @@ static bool range_take(struct purge *p, struct store_view *v)
     /* The MODSEQs of one domain are unambiguous, wherever it has been. */
     p->scan.range.only_deleted_here =
         id && !admin_arg_given(&c->request, "domain") && !admin_arg_given(&c->request, "user");
-    if (!id && !admin_arg_given(&c->request, "deleted_since")) {
-        admin_fail(c, ERR_INVALID, "see: mailctl undelete matching --help", "specify --purge or --deleted-since");
-        return false;
-    }
-    if (id && !purge_range_parse(slice_str(id), &p->scan.range)) {
-        admin_fail(c, ERR_INVALID, "see: mailctl mail purge list", "--purge: %s is not the ID of a purge", id);
-        return false;
-    }
+    if (!id && !admin_arg_given(&c->request, "deleted_since"))
+        return admin_refuse(c, ERR_INVALID, "see: mailctl undelete matching --help",
+                            "specify --purge or --deleted-since");
+    if (id && !purge_range_parse(slice_str(id), &p->scan.range))
+        return admin_refuse(c, ERR_INVALID, "see: mailctl mail purge list", "--purge: %s is not the ID of a purge", id);
     return admin_time(c, "deleted_since", &p->scan.range.since_ms);
 }
 
@@ -606,10 +598,9 @@ static bool criterion_check(struct purge *p)
 {
     if (p->scan.purge || mail_query_has_criterion(&p->scan.query))
         return true;
-    admin_fail(p->call, ERR_INVALID,
-               "specify at least one of --from, --message-id, --subject, --text, --since, --until",
-               "no criterion is given, so all mail would match");
-    return false;
+    return admin_refuse(p->call, ERR_INVALID,
+                        "specify at least one of --from, --message-id, --subject, --text, --since, --until",
+                        "no criterion is given, so all mail would match");
 }
 
 /* A purge by age alone is housekeeping: it leaves the calendars and the deleted mail alone. */

@@ -2,6 +2,7 @@
  * --text, it and the following steps then read those bodies that the index does not decide. */
 #include "node/admin/mail/mail_scan.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/order.h"
 #include "node/identity/access/access_walk.h"
@@ -488,9 +489,8 @@ static void text_begin(struct mail_scan *s, const struct mail_hit *h)
     l->has_summary = s->is_reading = mime_summary_check(h->summary) == 0;
     if (!search_look_wants_attached(l))
         return;
-    struct bytes *file = attached_read(s->services->attached, &h->hash, &text);
+    AUTO_BYTES file = attached_read(s->services->attached, &h->hash, &text);
     search_look_attached(l, file ? text : slice_make(NULL, 0), true);
-    bytes_unref(&file);
 }
 
 /* Searches or gets one piece of the body. */

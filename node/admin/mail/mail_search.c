@@ -132,10 +132,8 @@ static bool cursor_take(struct search *s)
     if (rest.n &&
         (slice_u64(slice_word(&rest), INT64_MAX, &p->account) || slice_u64(slice_word(&rest), INT64_MAX, &p->mailbox) ||
          slice_u64(slice_word(&rest), UINT32_MAX, &uid) || slice_u64(slice_word(&rest), INT64_MAX, &s->shown) ||
-         (rest.n && slice_u64(slice_word(&rest), INT64_MAX, &p->modseq)))) {
-        admin_fail(s->call, ERR_INVALID, NULL, "\"after\" is not the value of a previous page");
-        return false;
-    }
+         (rest.n && slice_u64(slice_word(&rest), INT64_MAX, &p->modseq))))
+        return admin_refuse(s->call, ERR_INVALID, NULL, "\"after\" is not the value of a previous page");
     p->uid = (uint32_t)uid;
     return true;
 }

@@ -72,10 +72,9 @@ bool mail_scan_from_call(struct admin_call *c, struct mail_scan *s)
     int rc = criteria_take(&c->request, &s->query, &e);
     if (rc == 0)
         rc = store_view_open(s->services->store, &v);
-    if (rc == 0) {
+    if (rc == 0)
         rc = scope_resolve(v, c->request.args, s, &e);
-        store_view_close(&v);
-    }
+    store_view_close(&v);
     if (rc == ERR_NOTFOUND)
         admin_fail(c, rc, "if it was renamed, use the new name; see: mailctl domain list, mailctl user list", "%s",
                    e.text);

@@ -71,12 +71,10 @@ static bool message_find(struct report *r)
         rc ? rc : store_email_get(v, arena, owner.id, store_email_handle(v, owner.id, slice_str(arg(c, "id"))), &email);
     rc = rc ? rc : store_summary(v, email.content, &summary);
     store_view_as(v, 0);
-    if (rc) {
-        admin_fail(c, rc, "to remove a message without a report, see: mailctl mail purge --help", "%s",
-                   rc == ERR_BUSY ? "the account has no JMAP index yet: open it in webmail, and try again"
-                                  : "no such message");
-        return false;
-    }
+    if (rc)
+        return admin_refuse(c, rc, "to remove a message without a report, see: mailctl mail purge --help", "%s",
+                            rc == ERR_BUSY ? "the account has no JMAP index yet: open it in webmail, and try again"
+                                           : "no such message");
     CRASH_MESSAGE(.hash = email.hash);
     r->hit = (struct mail_hit){.account = {.id = user.id, .address = arena_copy(arena, user.address)},
                                .summary = arena_copy(arena, mime_summary_guarded(arena, summary, email.size)),
@@ -172,9 +170,9 @@ static void text_write(const struct report *r, struct store_view *v, struct slic
 static void administrators_mail(const struct report *r, struct store_view *v)
 {
     struct admin_call *c = r->call;
-    struct audience *a = mem_zalloc(sizeof *a);
+    AUTO_FREE struct audience *a = mem_zalloc(sizeof *a);
     struct letter *l = &a->letter;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     Merlion__Command command = MERLION__COMMAND__INIT;
     char from[FROM_DOMAIN_SIZE], postmaster[ADMIN_ADDRESS_MAX];
     a->view = v;
@@ -204,9 +202,7 @@ static void administrators_mail(const struct report *r, struct store_view *v)
         if (rc)
             log_event(LOG_WARN, "notice lost", LOG_B("user", r->hit.account.address), LOG_E("error", rc));
     }
-    buf_close(&text);
     letter_close(l);
-    mem_free(a);
 }
 
 /* ---- the operations ---- */

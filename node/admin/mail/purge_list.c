@@ -98,9 +98,8 @@ static bool is_visible(const struct walk *w, json_t *record)
 {
     json_t *domains = json_object_get(record, "domains");
     bool is_reached = json_object_size(domains) > 0;
-    for (void *i = json_object_iter(domains); i; i = json_object_iter_next(domains, i))
-        is_reached &= access_reached_at(w->view, &w->call->principal, slice_str(json_object_iter_key(i)),
-                                        json_get_int(record, "time_ms"));
+    JSON_EACH_MEMBER(key, value, domains)
+        is_reached &= access_reached_at(w->view, &w->call->principal, slice_str(key), json_get_int(record, "time_ms"));
     return is_reached || !access_is_confined(&w->call->principal);
 }
 
@@ -145,13 +144,12 @@ static bool row_add(void *arg, struct slice name, struct slice stored)
 {
     const struct walk *w = arg;
     json_t *rows = json_object_get(admin_result(w->call), "purges");
-    json_t *record = json_parse(stored, 0);
+    json_auto_t *record = json_parse(stored, 0);
     if (is_visible(w, record) && !has_expired(w, record)) {
         json_object_del(record, "domains");
         json_object_del(record, "account");
         json_array_append(rows, record);
     }
-    json_decref(record);
     if (json_array_size(rows) == PAGE_ROWS)
         json_object_set_new(admin_result(w->call), "after", admin_text(name));
     return json_array_size(rows) < PAGE_ROWS;

@@ -31,7 +31,6 @@
 #include "node/admin/mail/body_range.h"
 #include "node/admin/mail/export_dav.h"
 #include "node/admin/mail/mail_scan.h"
-#include "node/admin/mail/mail_tools.h"
 #include "node/identity/access/access.h"
 #include "node/identity/auth/access_record.h"
 #include "node/identity/auth/account_kind.h"
@@ -148,11 +147,6 @@ static int script_read(struct export_step *x, struct store_view *v)
 
 /* ---- mailboxes ---- */
 
-static struct slice row_name(const json_t *rows, size_t i)
-{
-    return json_get_slice(json_array_get(rows, i), "name");
-}
-
 /* Keeps the page sorted. The stream nearly is, except for INBOX and very long names. */
 static int mailbox_add(void *arg, struct stream_record record)
 {
@@ -165,7 +159,7 @@ static int mailbox_add(void *arg, struct stream_record record)
     size_t at = json_array_size(rows);
     if (at == MAILBOXES_MAX)
         json_object_set_new(x->data, "more", json_true());
-    while (at > 0 && slice_cmp(row_name(rows, at - 1), m.name) > 0)
+    while (at > 0 && slice_cmp(json_get_slice(json_array_get(rows, at - 1), "name"), m.name) > 0)
         at--;
     if (at < MAILBOXES_MAX)
         json_array_insert_new(rows, at,

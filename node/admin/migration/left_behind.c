@@ -49,8 +49,8 @@ static void entry_audit(struct admin_call *c, struct slice address, const json_t
 static void accept_edit(struct user_edit *e)
 {
     struct admin_call *c = e->call;
-    struct buf ids = {0};
-    json_t *entries = migration_behind_read(e->view, migration_domain(c), e->account.id, e->user);
+    AUTO_BUF ids = {};
+    json_auto_t *entries = migration_behind_read(e->view, migration_domain(c), e->account.id, e->user);
     buf_append_str(&ids, json_get_text(e->user, "accepted"));
     JSON_EACH(entry, entries) {
         const char *id = json_get_text(entry, "id");
@@ -64,8 +64,6 @@ static void accept_edit(struct user_edit *e)
     buf_consume(&ids, buf_len(&ids) > ACCEPTED_MAX ? buf_len(&ids) - ACCEPTED_MAX : 0);
     json_object_set_new(e->user, "accepted", admin_text(buf_slice(&ids)));
     json_object_del(e->user, "is_accepted"); /* the pass decides */
-    buf_close(&ids);
-    json_decref(entries);
     rerun(e);
 }
 
@@ -89,7 +87,7 @@ static void log_edit(struct user_edit *e)
 ADMIN_COROUTINE(protocol_log)
 {
     char name[MIGRATION_NAME_SIZE];
-    struct buf text = {0};
+    AUTO_BUF text = {};
     json_t *job = migration_open(c, false), *selection = job ? migration_enrolled_select(c) : NULL;
     const json_t *accounts = json_object_get(selection, "enrolled");
     if (json_array_size(accounts) > 1)
@@ -104,7 +102,6 @@ ADMIN_COROUTINE(protocol_log)
     json_t *lines = admin_own(c, json_array());
     for (struct slice rest = buf_slice(&text); rest.n;)
         json_array_append_new(lines, admin_text(split_next(&rest, '\n')));
-    buf_close(&text);
     if (json_array_size(lines))
         admin_ok(c, json_pack("{s:o, s:O}", "domain", admin_text(migration_domain(c)), "notes", lines));
     else

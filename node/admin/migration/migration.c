@@ -42,10 +42,8 @@ static bool batch_begin(struct batch *b, struct admin_call *c, const json_t *bef
     json_t *stored = migration_job_read(b->view, migration_domain(c));
     const bool is_current = stored ? json_equal(stored, before) : json_object_size(before) == 0;
     json_decref(stored);
-    if (!is_current) {
-        admin_fail(c, ERR_CONFLICT, "repeat the command", "another command has changed the migration");
-        return false;
-    }
+    if (!is_current)
+        return admin_refuse(c, ERR_CONFLICT, "repeat the command", "another command has changed the migration");
     random_bytes(&changed, sizeof changed);
     attributes_command_add(&b->arena, attributes_command(&b->arena, &b->command), owner_cluster(),
                            SLICE_LITERAL(MIGRATION_CHANGED), slice_make(&changed, sizeof changed));
@@ -153,9 +151,8 @@ static bool has_none(struct admin_call *c, const json_t *selection, const char *
 {
     if (!json_object_get(selection, key))
         return true;
-    admin_fail(c, strcmp(key, "superior") == 0 ? ERR_DENIED : ERR_CONFLICT, "see: mailctl migration status", "%s %s",
-               json_get_text(selection, key), what);
-    return false;
+    return admin_refuse(c, strcmp(key, "superior") == 0 ? ERR_DENIED : ERR_CONFLICT, "see: mailctl migration status",
+                        "%s %s", json_get_text(selection, key), what);
 }
 
 static bool manages_all(struct admin_call *c, const json_t *selection)
@@ -206,10 +203,8 @@ static bool job_update(struct admin_call *c, json_t *job)
     const char *delivery = admin_arg_string(&c->request, "delivery");
     const bool has_interval = admin_arg_given(&c->request, "interval");
     const int64_t interval = has_interval ? json_get_int(c->request.args, "interval") : INTERVAL_S;
-    if (interval < 1 || interval > INTERVAL_MAX_S) {
-        admin_fail(c, ERR_INVALID, NULL, "--interval must be between 1 and %d seconds", INTERVAL_MAX_S);
-        return false;
-    }
+    if (interval < 1 || interval > INTERVAL_MAX_S)
+        return admin_refuse(c, ERR_INVALID, NULL, "--interval must be between 1 and %d seconds", INTERVAL_MAX_S);
     if (has_interval || !json_object_get(job, "interval"))
         json_set_int(job, "interval", interval);
     if (!migration_names_users(c) && (delivery || !json_object_get(job, "enroll")))
@@ -221,23 +216,16 @@ static bool may_enroll(struct admin_call *c, const json_t *job, const json_t *ac
 {
     if (json_array_size(accounts) == 0 || c->principal.role == ROLE_ADMINISTRATOR || migration_source_is_confined(job))
         return true;
-    admin_fail(c, ERR_DENIED, NULL,
-               "only an administrator can add users, because the login names at this source have no domain");
-    return false;
+    return admin_refuse(c, ERR_DENIED, NULL,
+                        "only an administrator can add users, because the login names at this source have no domain");
 }
 
 static bool sources_are_free(struct admin_call *c, const json_t *selection)
 {
-    const char *address;
-    const json_t *value;
-    json_object_foreach(json_object_get(selection, "reused"), address, value)
-    {
-        if (!json_object_get(json_object_get(selection, "renamed"), address))
-            continue;
-        admin_fail(c, ERR_CONFLICT, "leave the new user out with: mailctl migration cancel --user",
-                   "the mailbox %s at the source belongs to a user who was renamed here", address);
-        return false;
-    }
+    JSON_EACH_MEMBER(address, value, json_object_get(selection, "reused"))
+        if (json_object_get(json_object_get(selection, "renamed"), address))
+            return admin_refuse(c, ERR_CONFLICT, "leave the new user out with: mailctl migration cancel --user",
+                                "the mailbox %s at the source belongs to a user who was renamed here", address);
     return true;
 }
 
@@ -383,22 +371,19 @@ static void late_edit(struct user_edit *e)
 
 static bool late_mail_fetch(struct admin_call *c, const json_t *job, const json_t *accounts)
 {
-    if (old_server_has_queued_mail(c, migration_domain(c))) {
-        admin_fail(c, ERR_CONFLICT, "see: mailctl queue list --domain DOMAIN",
-                   "mail for the old server is still queued, and would be left there");
-        return false;
-    }
+    if (old_server_has_queued_mail(c, migration_domain(c)))
+        return admin_refuse(c, ERR_CONFLICT, "see: mailctl queue list --domain DOMAIN",
+                            "mail for the old server is still queued, and would be left there");
     const json_t *result = migration_users_change(c, job, accounts, late_edit) ? migration_status(c, PASS_LATE) : NULL;
     const json_t *first = json_array_get(json_object_get(result, "users"), 0);
     if (json_get_int(result, "failed") == 0)
         return result != NULL;
-    admin_fail(c, ERR_CONFLICT,
-               json_get_int(result, "unaccepted")
-                   ? "review what cannot be copied with: mailctl migration left-behind"
-                   : "repeat the command; if the source no longer exists, use: mailctl migration cancel",
-               "late mail of %s was not fetched: %s", json_get_text(first, "user"),
-               json_get_text(first, "error")[0] ? json_get_text(first, "error") : "interrupted");
-    return false;
+    return admin_refuse(c, ERR_CONFLICT,
+                        json_get_int(result, "unaccepted")
+                            ? "review what cannot be copied with: mailctl migration left-behind"
+                            : "repeat the command; if the source no longer exists, use: mailctl migration cancel",
+                        "late mail of %s was not fetched: %s", json_get_text(first, "user"),
+                        json_get_text(first, "error")[0] ? json_get_text(first, "error") : "interrupted");
 }
 
 /* Deleted items that may be mail block no pass. The job's list is the only record of them. */
@@ -407,9 +392,8 @@ static bool is_all_accepted(struct admin_call *c)
     const json_t *list = migration_behind(c);
     if (!json_get_string(list, "id"))
         return list != NULL;
-    admin_fail(c, ERR_CONFLICT, "review and accept them with: mailctl migration left-behind",
-               "items that may be mail were not copied, and nobody has accepted their loss");
-    return false;
+    return admin_refuse(c, ERR_CONFLICT, "review and accept them with: mailctl migration left-behind",
+                        "items that may be mail were not copied, and nobody has accepted their loss");
 }
 
 ADMIN_COROUTINE(finish)

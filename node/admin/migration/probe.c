@@ -64,15 +64,14 @@ bool migration_probe(struct admin_call *c, const json_t *job, const json_t *sele
         if (!code[0] && (is_last || !checks_all))
             return true;
         const bool has_timed_out = is_down && clock_steady_ms() - began_ms > DOWN_MS;
-        if (code[0] && (is_last || checks_all || has_timed_out || i + 1 == LOGINS_MAX)) {
-            admin_fail(c, is_down ? ERR_UNAVAILABLE : ERR_INVALID,
-                       "nothing was changed. Check the source and its credentials, or select other users with --user",
-                       "the test of the source failed for %s: %s", json_get_text(user, "address"),
-                       json_get_text(user, "error"));
-            return false;
-        }
+        if (code[0] && (is_last || checks_all || has_timed_out || i + 1 == LOGINS_MAX))
+            return admin_refuse(
+                c, is_down ? ERR_UNAVAILABLE : ERR_INVALID,
+                "nothing was changed. Check the source and its credentials, or select other users with --user",
+                "the test of the source failed for %s: %s", json_get_text(user, "address"),
+                json_get_text(user, "error"));
     }
-    admin_fail(c, ERR_NOTFOUND, "add a user first. To create the job before its users, run: mailctl migration check",
-               "there is no user with whom to test the credentials");
-    return false;
+    return admin_refuse(c, ERR_NOTFOUND,
+                        "add a user first. To create the job before its users, run: mailctl migration check",
+                        "there is no user with whom to test the credentials");
 }

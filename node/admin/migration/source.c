@@ -109,10 +109,8 @@ bool migration_source_take(struct admin_call *c, json_t *job)
         json_object_del(job, "groupware");
     if (!is_given && json_object_get(job, "secret"))
         return true;
-    if (source_check(r, &why)) {
-        admin_fail(c, ERR_INVALID, "see: mailctl migration start --help", "%s", why.text);
-        return false;
-    }
+    if (source_check(r, &why))
+        return admin_refuse(c, ERR_INVALID, "see: mailctl migration start --help", "%s", why.text);
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
         json_object_del(job, options[i]);
         json_object_set(job, options[i], json_object_get(r->args, options[i]));

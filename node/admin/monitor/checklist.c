@@ -124,7 +124,7 @@ static json_t *certificates_check(struct admin_call *c, struct store_view *v, co
         (!is_set && json_array_size(json_object_get(status, "members")) > 1))
         return TODO("mailctl settings set clients.server NAME", "the host name that clients connect to is not set");
     const char *next = acme_step(c, v, access.host);
-    struct question q = {.kind = QUESTION_CHAINS, .wait_ms = ASK_MS};
+    AUTO(question) q = {.kind = QUESTION_CHAINS, .wait_ms = ASK_MS};
     struct trust trust = {.ca_file = c->host->config->queue_ca_file, .status = ERR_CANCELED};
     buf_append_str(&q.ask, access.host);
     if (admin_ask(c, &q) == 0)
@@ -132,7 +132,6 @@ static json_t *certificates_check(struct admin_call *c, struct store_view *v, co
     json_t *row = trust.status ? UNKNOWN("maild --check-config", "cannot read the CA certificates")
                                : chains_check(c, status, &q, trust.context, access.host, next);
     SSL_CTX_free(trust.context);
-    question_close(&q);
     return row;
 }
 

@@ -36,14 +36,13 @@ static void answers_report(struct admin_call *c, struct store_view *v, const str
 
 ADMIN_COROUTINE(node_jobs)
 {
-    struct question q = {.kind = QUESTION_JOBS, .wait_ms = ASK_MS};
+    AUTO(question) q = {.kind = QUESTION_JOBS, .wait_ms = ASK_MS};
     if (!admin_needs_member(c))
         return;
     (void)admin_ask(c, &q); /* if the node is stopping, the view fails */
     struct store_view *v = admin_view(c);
     if (v)
         answers_report(c, v, &q);
-    question_close(&q);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

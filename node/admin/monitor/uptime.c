@@ -151,7 +151,7 @@ static bool report_make(struct admin_call *c, struct report_job *j)
 ADMIN_COROUTINE(uptime)
 {
     struct report_job j = {.call = c, .pending = {.kind = QUESTION_UPTIME, .wait_ms = ASK_MS}};
-    struct buf csv = {0};
+    AUTO_BUF csv = {};
     if (admin_needs_member(c) && report_make(c, &j)) {
         if (admin_arg_bool(&c->request, "csv")) {
             uptime_report_csv(j.result, &csv);
@@ -160,7 +160,6 @@ ADMIN_COROUTINE(uptime)
         }
         admin_ok(c, j.result);
     }
-    buf_close(&csv);
     question_close(&j.pending);
     tzif_close(&j.query.zone);
 }

@@ -21,27 +21,18 @@ struct step {
     struct err_detail why;
 };
 
-static json_t *cluster_text(uint64_t cluster)
-{
-    return json_sprintf("%016" PRIx64, cluster);
-}
-
 /* What invite and accept share. False: the call has failed. */
 static bool pairing_prepare(struct admin_call *c, struct pair_peer *peer_r)
 {
     const char *name = arg(c, "name"), *addresses = arg(c, "advertise");
     if (strlen(name) >= PAIR_NAME_SIZE || name[0] == '.' || name[0] == '-' ||
-        name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-_")]) {
-        admin_fail(c, ERR_INVALID, NULL,
-                   "a cluster's name has up to %d lower-case letters, digits, dots, hyphens and underscores",
-                   PAIR_NAME_SIZE - 1);
-        return false;
-    }
-    if (addresses[0] && (!pair_addresses_valid(slice_str(addresses)) || strlen(addresses) >= TOKEN_ADDRESSES_SIZE)) {
-        admin_fail(c, ERR_INVALID, NULL, "--advertise takes up to %d of HOST:PORT, separated by commas",
-                   PAIR_ADDRESSES_MAX);
-        return false;
-    }
+        name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-_")])
+        return admin_refuse(c, ERR_INVALID, NULL,
+                            "a cluster's name has up to %d lower-case letters, digits, dots, hyphens and underscores",
+                            PAIR_NAME_SIZE - 1);
+    if (addresses[0] && (!pair_addresses_valid(slice_str(addresses)) || strlen(addresses) >= TOKEN_ADDRESSES_SIZE))
+        return admin_refuse(c, ERR_INVALID, NULL, "--advertise takes up to %d of HOST:PORT, separated by commas",
+                            PAIR_ADDRESSES_MAX);
     snprintf(peer_r->name, sizeof peer_r->name, "%s", name);
     return admin_sync(c);
 }
@@ -124,7 +115,8 @@ ADMIN_COROUTINE(pair_accept_token)
                    s.status == ERR_DENIED ? "get a new one on the other cluster with: mailctl pair invite NAME" : NULL,
                    "cannot pair: %s", s.why.text);
     else
-        admin_ok(c, json_pack("{s:s, s:o}", "name", s.peer.name, "cluster", cluster_text(s.peer.cluster)));
+        admin_ok(c,
+                 json_pack("{s:s, s:o}", "name", s.peer.name, "cluster", json_sprintf("%016" PRIx64, s.peer.cluster)));
 }
 
 static void describe_run(struct frame *job, void *step)
@@ -170,8 +162,8 @@ ADMIN_COROUTINE(pair_list)
     invitations_list(c, v);
     for (unsigned i = 0, n = pair_records(v, PAIR_PEER_PREFIX, records); i < n; i++) {
         s.peer = records[i].peer;
-        s.row = json_pack("{s:s, s:o, s:o}", "name", s.peer.name, "cluster", cluster_text(s.peer.cluster), "addresses",
-                          admin_text(records[i].addresses));
+        s.row = json_pack("{s:s, s:o, s:o}", "name", s.peer.name, "cluster",
+                          json_sprintf("%016" PRIx64, s.peer.cluster), "addresses", admin_text(records[i].addresses));
         json_array_append_new(rows, s.row);
         unfollowed_note(c, address_changes_pending(v, admin_arena(c), s.peer.cluster), s.peer.name,
                         "It does so once it is reachable");

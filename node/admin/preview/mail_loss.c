@@ -143,7 +143,7 @@ static bool mailbox_count(void *arg, const struct store_mailbox *m)
     if (days == 0 || (before != 0 && before <= days))
         return preview_step(p);
     struct tally t = {p, p->now_ms - days * DAY_MS, 0, 0};
-    struct buf name = {0};
+    AUTO_BUF name = {};
     buf_append_slice(&name, m->name);
     buf_append_str(&name, " of ");
     buf_append_slice(&name, w->account->address);
@@ -152,7 +152,6 @@ static bool mailbox_count(void *arg, const struct store_mailbox *m)
     store_message_each(p->view, m->id, 1, UINT32_MAX, message_count, &t);
     if (t.messages)
         preview_add(p, &expired, buf_slice(&name), t.messages, t.bytes);
-    buf_close(&name);
     return preview_step(p);
 }
 
@@ -184,10 +183,9 @@ ADMIN_PREVIEW(expiry_rule, rule_count)
 static void run_count(struct preview *p)
 {
     struct admin_scope scope;
-    struct err_detail ignored;
     const json_t *users = json_object_get(p->request->args, "user");
     for (size_t i = 0; i < json_array_size(users); i++)
-        if (admin_scope_parse(p->view, json_string_value(json_array_get(users, i)), SCOPE_USER, &scope, &ignored) == 0)
+        if (admin_scope_parse(p->view, json_string_value(json_array_get(users, i)), SCOPE_USER, &scope, nullptr) == 0)
             preview_users(p, scope.owner, expiry_visit, NULL);
     if (!users && preview_scope(p, "domain", &scope))
         preview_users(p, scope.owner, expiry_visit, NULL);

@@ -30,10 +30,9 @@ static void sender_add(void *rows, struct slice sender, struct slice pool)
 
 static json_t *senders_read(const struct admin_call *, struct store_view *v)
 {
-    struct routes *r = pools_load(v);
+    AUTO_ROUTES r = pools_load(v);
     json_t *rows = json_array();
     pool_assignments_each(v, r, SLICE_LITERAL(""), sender_add, rows);
-    routes_free(&r);
     return json_pack("{s:o}", "senders", rows);
 }
 

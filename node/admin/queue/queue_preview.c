@@ -13,7 +13,7 @@ static void selection_count(struct preview *p)
                                            "senders"};
     const struct selection *s = p->arg;
     struct store_queue_item item;
-    json_t *senders = json_object();
+    json_auto_t *senders = json_object();
     size_t n = json_object_size(p->request->args) ? s->n : 0; /* the operation refuses to run without a selection */
     for (size_t i = 0; i < n && preview_step(p); i++) {
         if (store_queue_item(p->view, s->found[i].id, &item))
@@ -23,7 +23,6 @@ static void selection_count(struct preview *p)
         json_object_setn_new_nocheck(senders, (const char *)sender.p, sender.n, json_true());
         preview_add(p, &canceled, slice_first(sender, is_new ? sender.n : 0), 1, item.size - item.skip);
     }
-    json_decref(senders);
 }
 
 static void scan_done(struct queue_scan *scan)

@@ -1,5 +1,6 @@
 /* The arguments that the operations on roles, API tokens and links share. Main loop. */
 #include "base/hash.h"
+#include "base/json.h"
 #include "node/admin/common/attributes.h"
 #include "node/admin/roles/roles.h"
 #include "protocol/admin/duration.h"
@@ -8,10 +9,9 @@
 
 static int domains_read(struct store_view *v, const struct admin_call *c, struct grant *g, struct err_detail *e)
 {
-    const json_t *given = json_object_get(c->request.args, "domain");
-    for (size_t i = 0; i < json_array_size(given); i++) {
+    JSON_EACH(item, json_object_get(c->request.args, "domain")) {
         struct admin_scope scope;
-        const char *text = json_string_value(json_array_get(given, i));
+        const char *text = json_string_value(item);
         int rc = admin_scope_parse(v, text, SCOPE_DOMAIN, &scope, e);
         if (rc == 0)
             grant_add_domain(g, v, store_domain_primary(v, scope.owner.name));
@@ -77,10 +77,9 @@ static bool future_from_call(struct admin_call *c, const char *name, int64_t now
     snprintf(option, sizeof option, "%s", name);
     for (char *p = option; (p = strchr(p, '_'));)
         *p = '-';
-    admin_fail(c, ERR_INVALID, NULL,
-               "--%s %s: expected a duration such as 12h or 90d, or a future time such as \"2030-06-30 18:00\"", option,
-               text);
-    return false;
+    return admin_refuse(
+        c, ERR_INVALID, NULL,
+        "--%s %s: expected a duration such as 12h or 90d, or a future time such as \"2030-06-30 18:00\"", option, text);
 }
 
 bool admin_expires_from_call(struct admin_call *c, int64_t now_ms, int64_t *ms_r)

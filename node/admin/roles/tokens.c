@@ -75,10 +75,8 @@ static bool slot_check(struct admin_call *c, struct slice key, uint64_t *maker_r
     if (!v)
         return false;
     struct slice caller = principal_token(&c->principal);
-    if (caller.n && !token_get(v, caller, &(struct token_record){})) { /* the new token would have no owner */
-        admin_fail(c, ERR_DENIED, NULL, "your token has been revoked");
-        return false;
-    }
+    if (caller.n && !token_get(v, caller, &(struct token_record){})) /* the new token would have no owner */
+        return admin_refuse(c, ERR_DENIED, NULL, "your token has been revoked");
     *maker_r = principal_maker(v, &c->principal);
     text_fold(key, &s.wanted);
     store_attribute_each(v, owner_cluster(), SLICE_LITERAL(TOKEN_PREFIX), SLICE_LITERAL(""), token_count, &s);

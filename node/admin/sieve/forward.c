@@ -13,6 +13,7 @@
 #include "node/core/runtime/address.h"
 #include "protocol/admin/invisible.h"
 #include "protocol/sieve/compose_address.h"
+#include "store/binary.h"
 
 /* The target becomes the argument of a `redirect`, so the compiler must accept it as well as the store. */
 static int target_check(struct arena *a, const char *user, const char *target, struct err_detail *e)
@@ -92,9 +93,8 @@ void forward_describe(const struct store_forward *forward, struct buf *out)
 Merlion__Command *forward_command(struct arena *a, uint64_t account, const struct store_forward *forward)
 {
     Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_FORWARD_SET);
-    Merlion__ForwardSet *op = command->forward_set = arena_alloc(a, sizeof *op);
+    Merlion__ForwardSet *op = command->forward_set = PROTO_NEW(a, ForwardSet, forward_set);
 
-    merlion__forward_set__init(op);
     op->account = account;
     op->keep = forward->keep;
     op->by_user = forward->by_user;

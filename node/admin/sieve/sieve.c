@@ -20,9 +20,8 @@ static bool name_take(struct admin_call *c, char out[STORE_SCRIPT_NAME_MAX + 1])
     out[0] = '\0';
     if (!admin_arg_given(&c->request, "name") || script_name_normalize(arg(c, "name"), out))
         return true;
-    admin_fail(c, ERR_INVALID, NULL, "a script name must be 1 to %d bytes without control characters",
-               STORE_SCRIPT_NAME_MAX);
-    return false;
+    return admin_refuse(c, ERR_INVALID, NULL, "a script name must be 1 to %d bytes without control characters",
+                        STORE_SCRIPT_NAME_MAX);
 }
 
 /* The script that a command changes. */

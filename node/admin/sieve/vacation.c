@@ -9,6 +9,7 @@
 #include "node/transport/delivery/sieve/operator.h"
 #include "protocol/admin/date.h"
 #include "protocol/admin/duration.h"
+#include "store/binary.h"
 
 #include <ctype.h>
 #include <time.h>
@@ -129,9 +130,8 @@ void vacation_period_describe(const struct store_vacation *vacation, struct buf 
 Merlion__Command *vacation_command(struct arena *a, uint64_t account, const struct store_vacation *vacation)
 {
     Merlion__Command *command = command_new(a, MERLION__COMMAND__OP_VACATION_SET);
-    Merlion__VacationSet *op = command->vacation_set = arena_alloc(a, sizeof *op);
+    Merlion__VacationSet *op = command->vacation_set = PROTO_NEW(a, VacationSet, vacation_set);
 
-    merlion__vacation_set__init(op);
     op->account = account;
     op->subject = arena_str(a, vacation->subject);
     op->text = arena_str(a, vacation->text);

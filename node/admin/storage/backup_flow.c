@@ -128,10 +128,8 @@ static void done(struct job *j)
 
 bool flow_has_bucket(const struct services *s)
 {
-    struct bucket_state st;
-    const bool configured = bucket_state_read(s, &st, NULL) == 0 && buf_len(&st.bucket);
-    bucket_state_close(&st);
-    return configured;
+    AUTO(bucket_state) st;
+    return bucket_state_read(s, &st, NULL) == 0 && buf_len(&st.bucket);
 }
 
 /* Unlike the other commands, a drill takes the last of several directories. */

@@ -125,8 +125,8 @@ static void records_add(const struct services *s, json_t *data)
 {
     json_t *rows = json_object_get(data, "backups");
     json_auto_t *drill = backup_record_get(s, BACKUP_DRILL);
-    struct storage_config config = {0};
-    struct bucket_state st;
+    AUTO(storage_config) config = {};
+    AUTO(bucket_state) st;
     char bucket[3 * STORAGE_TEXT_SIZE] = "the bucket";
     const bool configured = bucket_state_read(s, &st, NULL) == 0 && buf_len(&st.bucket);
     if (configured && storage_config_decode(buf_slice(&st.bucket), NULL, &config, NULL) == 0)
@@ -134,16 +134,13 @@ static void records_add(const struct services *s, json_t *data)
     record_insert(rows, st.result, "backup", bucket);
     record_insert(rows, st.failure, "backup", bucket);
     record_insert(rows, drill, "drill", bucket);
-    json_t *summary =
+    json_auto_t *summary =
         json_pack("{s:s, s:s, s:s, s:o?, s:O?}", "destination", bucket, "endpoint", config.endpoint, "state",
                   bucket_state_name(&st), "next_ms", st.next_ms && !st.alive ? json_integer(st.next_ms) : NULL,
                   "locked_until_ms", json_object_get(st.result, "locked_until_ms"));
     json_object_set(data, "bucket", configured ? summary : json_null());
-    json_decref(summary);
     admin_backup_bucket_explain(s, &st, data);
     backup_summary_add(s, data);
-    storage_config_close(&config);
-    bucket_state_close(&st);
 }
 
 static json_t *rows_of(struct store_view *v, struct trail *trail)
@@ -186,7 +183,7 @@ static json_t *answer_of(const struct question *q, struct trail *trail, struct s
 
 ADMIN_COROUTINE(status_ask)
 {
-    struct question q = {.kind = QUESTION_TRACE, .wait_ms = WAIT_MS};
+    AUTO(question) q = {.kind = QUESTION_TRACE, .wait_ms = WAIT_MS};
     struct search_query query;
 
     struct trail *trail = trail_new(&(struct trail_config){.until_ms = INT64_MAX, .audit = true});
@@ -205,7 +202,6 @@ ADMIN_COROUTINE(status_ask)
         records_add(c->host->services, data);
         admin_ok(c, data);
     }
-    question_close(&q);
     trail_free(&trail);
 }
 

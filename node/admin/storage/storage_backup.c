@@ -1,5 +1,6 @@
 /* `backup set`, `bucket`, `resume` and `remove`, on the command's thread. The commands that read or write the
  * backup itself are in backup.c and backup_restore.c. */
+#include "base/auto.h"
 #include "node/admin/storage/storage.h"
 
 #include "base/json.h"
@@ -43,17 +44,14 @@ static int place_check(struct storage_command *c, const struct storage_config *c
 
 static bool holds_cold_mail(const struct storage_command *c, const struct storage_config *config)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t;
-    struct storage_config cold = {0};
+    AUTO(storage_config) cold = {};
     if (store_view_open(c->services->store, &v))
         return false;
     store_tiering_get(v, &t);
-    const bool same = t.bucket.n && storage_config_decode(t.bucket, NULL, &cold, NULL) == 0 &&
-                      strcmp(cold.endpoint, config->endpoint) == 0 && strcmp(cold.bucket, config->bucket) == 0;
-    store_view_close(&v);
-    storage_config_close(&cold);
-    return same;
+    return t.bucket.n && storage_config_decode(t.bucket, NULL, &cold, NULL) == 0 &&
+           strcmp(cold.endpoint, config->endpoint) == 0 && strcmp(cold.bucket, config->bucket) == 0;
 }
 
 static int bucket_test(struct storage_command *c, const struct storage_config *config, bool *empty_r,
@@ -102,8 +100,8 @@ static int config_commit(struct storage_command *c, const struct bucket_state *s
 
 static int set_work(struct storage_command *c, struct err_detail *e)
 {
-    struct bucket_state st;
-    struct storage_config config = {0};
+    AUTO(bucket_state) st;
+    AUTO(storage_config) config = {0};
     bool moved = false;
     bool empty = false;
     int rc = bucket_state_read(c->services, &st, e);
@@ -121,8 +119,6 @@ static int set_work(struct storage_command *c, struct err_detail *e)
                                 "key export");
         storage_command_note(c, "To follow the backups: mailctl backup status");
     }
-    storage_config_close(&config);
-    bucket_state_close(&st);
     return rc;
 }
 
@@ -138,8 +134,8 @@ static int status_work(struct storage_command *c, struct err_detail *e)
 {
     static const char *const counts[] = {"point", "messages", "cold",           "added_bytes",
                                          "lost",  "points",   "locked_until_ms"};
-    struct bucket_state st;
-    struct storage_config config = {0};
+    AUTO(bucket_state) st;
+    AUTO(storage_config) config = {0};
     int rc = bucket_state_read(c->services, &st, e);
     if (rc == 0 && buf_len(&st.bucket))
         rc = storage_config_decode(buf_slice(&st.bucket), NULL, &config, e);
@@ -160,8 +156,6 @@ static int status_work(struct storage_command *c, struct err_detail *e)
                                  "WARNING: a backup found that %s. A successful mailctl backup drill ends this report.",
                                  json_get_string(damage, "text"));
     }
-    storage_config_close(&config);
-    bucket_state_close(&st);
     return rc;
 }
 
@@ -169,7 +163,7 @@ static int status_work(struct storage_command *c, struct err_detail *e)
 
 static int resume_work(struct storage_command *c, struct err_detail *e)
 {
-    struct bucket_state st;
+    AUTO(bucket_state) st;
     int rc = bucket_state_read(c->services, &st, e);
     const struct bucket_change changes[] = {{BACKUP_RENEWAL, buf_slice(&st.renewal)},
                                             {.name = BACKUP_RIVAL},
@@ -180,7 +174,6 @@ static int resume_work(struct storage_command *c, struct err_detail *e)
         rc = no_bucket(c, e);
     if (rc == 0 && st.paused)
         rc = bucket_state_write(c->services, changes, sizeof changes / sizeof *changes, e);
-    bucket_state_close(&st);
     return rc;
 }
 
@@ -191,12 +184,11 @@ static int remove_work(struct storage_command *c, struct err_detail *e)
                                                    {.name = BACKUP_ALIVE},        {.name = BACKUP_RESULT},
                                                    {.name = BACKUP_FAILURE},      {.name = BACKUP_DAMAGED},
                                                    {.name = TIERING_BACKUP_HOLD}, {.name = BACKUP_BUCKET_DAMAGE}};
-    struct bucket_state st;
+    AUTO(bucket_state) st;
     int rc = bucket_state_read(c->services, &st, e);
     if (rc == 0)
         rc = buf_len(&st.bucket) ? bucket_state_write(c->services, changes, sizeof changes / sizeof *changes, e)
                                  : no_bucket(c, e);
-    bucket_state_close(&st);
     return rc;
 }
 

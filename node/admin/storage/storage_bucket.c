@@ -70,14 +70,13 @@ static int config_read(struct storage_command *c, struct storage_config *config_
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_tiering_get(v, &t);
     *packs_r = t.packs;
-    rc = t.bucket.n ? storage_config_decode(t.bucket, c->services->replication, config_r, e)
-                    : storage_command_no_bucket(c, e);
-    return rc;
+    return t.bucket.n ? storage_config_decode(t.bucket, c->services->replication, config_r, e)
+                      : storage_command_no_bucket(c, e);
 }
 
 static int test_work(struct storage_command *c, struct err_detail *e)
 {
-    struct storage_config config = {0};
+    AUTO(storage_config) config = {};
     struct bucket_probe probe;
     uint64_t packs = 0;
     const int rc = config_read(c, &config, &packs, e);
@@ -94,7 +93,6 @@ static int test_work(struct storage_command *c, struct err_detail *e)
                             "default: turn that on.");
     storage_command_note(c, "- Objects are replicated or erasure-coded. The bucket has the only copy of cold mail.");
     storage_command_note(c, "- No lifecycle rule expires objects or moves them to an archive storage class.");
-    storage_config_close(&config);
     return 0;
 }
 
@@ -126,7 +124,7 @@ static void setup_reset(struct setup *s)
 int storage_command_config(struct storage_command *c, struct slice stored, struct storage_config *config_r,
                            bool *moved_r, struct err_detail *e)
 {
-    struct storage_config before = {0};
+    AUTO(storage_config) before = {};
     /* Without the newest key, the stored secret would seem to be missing. */
     if (stored.n && !json_object_get(c->args, "password") && secret_key_await(c->services->replication, e))
         return ERR_UNAVAILABLE;
@@ -138,7 +136,6 @@ int storage_command_config(struct storage_command *c, struct slice stored, struc
         mem_wipe(config_r->secret_key, sizeof config_r->secret_key);
     const int rc = storage_config_update(config_r, c->args, e);
     *moved_r = !storage_config_same_place(&before, config_r);
-    storage_config_close(&before);
     if (rc)
         c->hint = "see: mailctl storage set --help";
     return rc;

@@ -30,13 +30,12 @@ void storage_claim_explain(struct storage_command *c, const struct cold_claim *c
 
 static int bucket_require(struct storage_command *c, struct err_detail *e)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t;
     const int rc = store_view_open(c->services->store, &v);
     if (rc)
         return err_set(e, rc, "cannot read the metadata store: %s", err_text(rc));
     store_tiering_get(v, &t);
-    store_view_close(&v);
     return t.bucket.n ? 0 : storage_command_no_bucket(c, e);
 }
 

@@ -23,7 +23,7 @@ static void keys_replace(struct storage_command *c, const struct storage_keys *k
 static int export_work(struct storage_command *c, struct err_detail *e)
 {
     struct storage_keys keys;
-    struct buf text = {0};
+    AUTO_SECRET text = {};
     const int rc = storage_keys_ensure(c->services->storage, &keys, e);
     if (rc)
         return rc;
@@ -33,7 +33,6 @@ static int export_work(struct storage_command *c, struct err_detail *e)
     json_object_set_new(c->answer, "complete", json_boolean(!c->may_be_outdated));
     json_object_set_new(c->answer, "saved",
                         json_boolean(storage_key_ids(c->services->storage).saved == keys.keys[keys.n - 1].id));
-    buf_wipe(&text);
     storage_keys_wipe(&keys);
     if (c->may_be_outdated)
         admin_incomplete(c->answer,

@@ -10,19 +10,16 @@ enum { NODES_WAIT_MS = 1000, DAMAGED_LISTED_MAX = 100 };
 
 json_t *admin_storage_summary(const struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_tiering t;
-    struct storage_config config;
-    json_t *summary = NULL;
+    AUTO(storage_config) config = {};
     if (store_view_open(s->store, &v))
         return json_null();
     store_tiering_get(v, &t);
-    if (t.bucket.n && storage_config_decode(t.bucket, NULL, &config, NULL) == 0) {
-        summary = json_pack("{s:b, s:s, s:s, s:s}", "enabled", t.enabled, "endpoint", config.endpoint, "region",
-                            config.region, "bucket", config.bucket);
-        storage_config_close(&config);
-    }
-    store_view_close(&v);
+    if (t.bucket.n == 0 || storage_config_decode(t.bucket, NULL, &config, NULL) != 0)
+        return json_null();
+    json_t *summary = json_pack("{s:b, s:s, s:s, s:s}", "enabled", t.enabled, "endpoint", config.endpoint, "region",
+                                config.region, "bucket", config.bucket);
     return summary ? summary : json_null();
 }
 
@@ -59,7 +56,7 @@ static void number_set(struct storage_command *c, const char *name, uint64_t val
 
 static void bucket_describe(struct storage_command *c, const struct store_tiering *t)
 {
-    struct storage_config config = {0};
+    AUTO(storage_config) config = {0};
     struct err_detail why;
     if (t->bucket.n && storage_config_decode(t->bucket, c->services->replication, &config, &why)) {
         storage_command_note(c, "WARNING: %s. Set it again with mailctl storage set --access-key ID.", why.text);
@@ -68,7 +65,6 @@ static void bucket_describe(struct storage_command *c, const struct store_tierin
     json_object_set_new(c->answer, "configured", json_boolean(t->bucket.n));
     json_object_set_new(c->answer, "enabled", json_boolean(t->enabled));
     json_object_update_new(c->answer, storage_config_json(&config));
-    storage_config_close(&config);
 }
 
 /* Returns the newest key's id, or 0. */

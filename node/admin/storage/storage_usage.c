@@ -26,7 +26,7 @@ static void answer_add(json_t *result, json_t *name, struct slice answer)
 
 ADMIN_COROUTINE(storage_usage)
 {
-    struct question q = {.kind = QUESTION_DISK_USAGE, .wait_ms = ASK_MS};
+    AUTO(question) q = {.kind = QUESTION_DISK_USAGE, .wait_ms = ASK_MS};
     if (!admin_needs_member(c))
         return;
     (void)admin_ask(c, &q); /* if the node is stopping, the view fails */
@@ -37,7 +37,6 @@ ADMIN_COROUTINE(storage_usage)
             answer_add(result, admin_node_name(v, q.answers[i].node), buf_slice(&q.answers[i].bytes));
         admin_ok(c, result);
     }
-    question_close(&q);
 }
 
 /* ---- declarations (node/admin/operation.h) ---- */

@@ -27,27 +27,25 @@ static void client_count(struct preview *p, const struct note_view *note, struct
     struct relay_rule rule;
     if (note->kind != NOTE_MAIL || !slice_eq(note_field_find(note, NOTE_PROTOCOL).text, SLICE_LITERAL("smtp")))
         return;
-    char *client = mem_strndup(note_field_find(note, NOTE_CLIENT).text);
+    AUTO_FREE char *client = mem_strndup(note_field_find(note, NOTE_CLIENT).text);
     if (json_object_size(listed) < CLIENTS_MAX && !json_object_get(listed, client) &&
         trusted_networks_have(SLICE_LITERAL("private"), client) && !trusted_networks_have(trusted, client) &&
         !relay_rule_find(setting_value(p->view, SETTING_RELAY_NETWORKS), client, &rule)) {
         json_object_set_new(listed, client, json_true());
         preview_add(p, &checked, slice_str(client), 0, 0);
     }
-    mem_free(client);
 }
 
 static void clients_count(struct preview *p, struct slice trusted)
 {
     struct files_reader *reader = trace_mail_read(p->services->trace);
-    json_t *listed = json_object();
+    json_auto_t *listed = json_object();
     preview_add(p, &checked, SLICE_LITERAL(""), 0, 0);
     for (unsigned slots = 0; slots < SLOTS_MAX && files_next(reader); slots++) {
         struct note_view note;
         for (struct slice notes = files_notes(reader); note_read(&notes, &note);)
             client_count(p, &note, trusted, listed);
     }
-    json_decref(listed);
     files_read_end(&reader);
 }
 
@@ -58,10 +56,9 @@ static void proxy_count(void *preview, const char *address)
 
 void upgrade_affected_inbound(struct preview *p)
 {
-    struct buf trusted = {};
+    AUTO_BUF trusted = {};
     if (trusted_networks_narrow(setting_value(p->view, SETTING_CHECK_TRUSTED), &trusted) &&
         !setting_equals(p->view, SETTING_CHECK_MAIL, "no"))
         clients_count(p, buf_slice(&trusted));
-    buf_close(&trusted);
     ways_each_losing_trust(p->services->ways, proxy_count, p);
 }

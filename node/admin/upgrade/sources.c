@@ -13,11 +13,9 @@ void upgrade_affected_sources(struct preview *p)
 {
     const struct route_pool_line *line;
     struct attribute_owner owner;
-    struct arena a = {};
-    struct routes *r = pools_load(p->view);
+    AUTO_ARENA a = {};
+    AUTO_ROUTES r = pools_load(p->view);
     for (unsigned i = 0; r && (line = route_pool_line(r, i)); i++)
         if (strchr(line->key, '@') && !pool_old_line_owner(p->view, r, &a, line->key, &owner))
             preview_add(p, &dropped, slice_str(line->key), 0, 0);
-    routes_free(&r);
-    arena_close(&a);
 }

@@ -2,6 +2,7 @@
  *
  * In the shared pool, one thread normally runs all due jobs in turn, while a spare one watches: it steps in for a job that has
  * been due for GRACE_MS. Whoever takes the last idle thread starts another, so a pool has at most as many threads as jobs. */
+#include "base/auto.h"
 #include "node/core/background/internal.h"
 
 #include "base/clock.h"
@@ -63,7 +64,7 @@ static void *thread_run(void *arg)
     prctl(PR_SET_NAME, p->name);
     if (p->is_low_priority)
         behind_others();
-    pthread_mutex_lock(&p->all->lock);
+    AUTO_LOCK(&p->all->lock);
     for (bool has_worked = false; !p->is_ended;) {
         const int64_t now_ms = clock_steady_ms();
         /* A job that another thread is running may be due again before the earliest of the idle ones. */
@@ -76,7 +77,6 @@ static void *thread_run(void *arg)
         else
             wait_until(&p->wake, &p->all->lock, start_ms < latest_ms ? start_ms : latest_ms);
     }
-    pthread_mutex_unlock(&p->all->lock);
     return NULL;
 }
 
@@ -112,11 +112,10 @@ void pools_start(struct background *b)
         if (e->row.place == ON_SHARED_THREAD)
             shared = e->pool;
     }
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     for (size_t i = 0; i < b->n; i++)
         if (pool_at(b, i))
             ENSURE(thread_start(pool_at(b, i)));
-    pthread_mutex_unlock(&b->lock);
 }
 
 void pool_wake(struct pool *p)

@@ -1,3 +1,4 @@
+#include "base/auto.h"
 #include "node/core/background/internal.h"
 
 #include "base/clock.h"
@@ -190,7 +191,7 @@ static void job_hold(struct entry *e, const char *obstacle, const struct replica
 {
     struct background_status *st = &e->status;
     job_pause(e);
-    pthread_mutex_lock(&e->all->lock);
+    AUTO_LOCK(&e->all->lock);
     st->waits_for = obstacle;
     st->is_running = e->is_woken = false;
     st->streak = 0;
@@ -200,7 +201,6 @@ static void job_hold(struct entry *e, const char *obstacle, const struct replica
         e->due_ms = due_after(e, e->row.every_ms);
     else if ((e->row.needs & NEEDS_LEADER) && !now->is_leader)
         e->due_ms = 0;
-    pthread_mutex_unlock(&e->all->lock);
 }
 
 void background_take_turn(struct entry *e)
@@ -216,12 +216,11 @@ void background_take_turn(struct entry *e)
 void background_wake(struct background_job *job)
 {
     struct entry *e = entry_of(job);
-    pthread_mutex_lock(&e->all->lock);
+    AUTO_LOCK(&e->all->lock);
     e->is_woken = e->status.is_running;
     e->due_ms = clock_steady_ms();
     if (e->pool)
         pool_wake(e->pool);
-    pthread_mutex_unlock(&e->all->lock);
 }
 
 /* ---- loops ---- */
@@ -294,11 +293,10 @@ struct background *background_start(struct services *s, struct loop *main_loop, 
 void background_join(struct background *b)
 {
     b->replication = b->services->replication;
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     for (struct entry *e = b->entries; e < b->entries + b->n; e++)
         if (e->row.needs) /* until its next turn */
             e->status.waits_for = NULL;
-    pthread_mutex_unlock(&b->lock);
 }
 
 void background_cancel(struct background *b)
@@ -340,10 +338,9 @@ void background_free(struct background **bp)
 
 void background_conditions(struct background *b, struct conditions *out)
 {
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     for (size_t i = 0; i < b->n; i++)
         conditions_append(out, &b->entries[i].conditions, "");
-    pthread_mutex_unlock(&b->lock);
 }
 
 bool background_status_get(struct background *b, size_t index, struct background_status *status_r)

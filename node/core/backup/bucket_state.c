@@ -6,6 +6,7 @@
 #include "node/core/cluster/writes.h"
 #include "node/core/settings/settings.h"
 #include "store/ownership.h"
+#include "store/setting_read.h"
 #include "store/tiering.h"
 
 enum {
@@ -30,7 +31,7 @@ static int64_t time_after(int64_t last_ms, int64_t every_ms, int64_t first_ms)
 static bool lacks_pairing(struct store_view *v)
 {
     const uint64_t pairings = store_pairings_checksum(v);
-    return pairings && setting_get_number(v, BACKUP_PAIRINGS, UINT64_MAX) != pairings;
+    return pairings && store_setting_u64(v, BACKUP_PAIRINGS, UINT64_MAX) != pairings;
 }
 
 static int64_t next_of(struct store_view *v, const struct bucket_state *st, int64_t now_ms)
@@ -74,9 +75,8 @@ static void progress_read(struct store_view *v, struct bucket_state *st, int64_t
     st->result = setting_record(v, BACKUP_RESULT, NULL, NULL);
     st->failure = setting_record(v, BACKUP_FAILURE, NULL, NULL);
     st->alive = setting_record(v, BACKUP_ALIVE, NULL, NULL);
-    if (st->paused || llabs(now_ms - time_of(st->alive)) > DEAD_MS) {
+    if (st->paused || llabs(now_ms - time_of(st->alive)) > DEAD_MS)
         json_decref(PTR_TAKE(st->alive));
-    }
     st->next_ms = next_of(v, st, now_ms);
 }
 

@@ -75,12 +75,11 @@ void crash_sync_member_up(struct crash_sync *sync)
 
 static void broadcast(struct crash_sync *sync)
 {
-    struct buf set = {0};
+    AUTO_BUF set = {};
     struct err_detail e;
     sync->sent_version = crashes_version();
     set_write(&set);
     questions_announce(sync->questions, QUESTION_CRASHES, buf_slice(&set));
-    buf_close(&set);
     sync->save_status = crashes_save(&e);
     if (sync->save_status)
         log_event(LOG_ERROR, "crash records not saved", LOG_S("why", e.text));
@@ -110,10 +109,8 @@ static double records_count(bool only_blocking)
     json_auto_t *set = crashes_copy();
     struct number_map blocks = crash_set_blocks(set, clock_wall_ms());
     unsigned n = 0;
-    for (void *it = json_object_iter(set); it; it = json_object_iter_next(set, it)) {
-        const json_t *record = json_object_iter_value(it);
+    JSON_EACH_MEMBER(key, record, set)
         n += only_blocking ? crash_record_blocks(record, &blocks) != 0 : !crash_record_is_cleared(record);
-    }
     number_map_close(&blocks);
     return n;
 }

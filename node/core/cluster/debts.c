@@ -1,10 +1,8 @@
 #include "node/core/cluster/debts.h"
 
+#include "base/auto.h"
 #include "base/buf.h"
 #include "base/hash.h"
-#include "base/mem.h"
-
-#include <pthread.h>
 
 /* A fixed table: a key's slot is one of WAYS behind its hash, and who owes least makes room. Who comes takes over what that one
  * owed: so nobody gets rid of a debt by names that are made to push it out. */
@@ -100,30 +98,26 @@ static bool affords(struct debts *d, const struct payment *p, int64_t now_ms)
 bool debts_pay(struct debts *d, const struct payment *all, unsigned n, int64_t now_ms)
 {
     bool may = true;
-    pthread_mutex_lock(&d->lock);
+    AUTO_LOCK(&d->lock);
     for (unsigned i = 0; i < n; i++)
         may = may && affords(d, &all[i], now_ms);
     for (unsigned i = 0; i < n && may; i++)
         pay(d, &all[i], all[i].price->ms, now_ms);
-    pthread_mutex_unlock(&d->lock);
     return may;
 }
 
 void debts_back(struct debts *d, const struct payment *all, unsigned n, int64_t now_ms)
 {
-    pthread_mutex_lock(&d->lock);
+    AUTO_LOCK(&d->lock);
     for (unsigned i = 0; i < n; i++)
         pay(d, &all[i], -all[i].price->ms, now_ms);
-    pthread_mutex_unlock(&d->lock);
 }
 
 int64_t debts_owe(struct debts *d, const struct payment *p, unsigned n, int64_t now_ms)
 {
-    pthread_mutex_lock(&d->lock);
+    AUTO_LOCK(&d->lock);
     pay(d, p, n * p->price->ms, now_ms);
-    int64_t owed = owed_ms(d, key_of(p), now_ms);
-    pthread_mutex_unlock(&d->lock);
-    return owed;
+    return owed_ms(d, key_of(p), now_ms);
 }
 
 uint64_t debts_left(struct debts *d, const struct payment *p, int64_t now_ms, int64_t *wait_ms_r)
@@ -140,14 +134,13 @@ uint64_t debts_left(struct debts *d, const struct payment *p, int64_t now_ms, in
 void debts_told(struct debts *d, struct slice bytes, int64_t now_ms)
 {
     struct reader in = {.in = bytes};
-    pthread_mutex_lock(&d->lock);
+    AUTO_LOCK(&d->lock);
     while (in.in.n > 0 && !in.failed) {
         uint64_t key = read_u64(&in);
         int32_t ms = (int32_t)read_u32(&in);
         if (!in.failed)
             owe(d, key, ms, d->most_ms, now_ms);
     }
-    pthread_mutex_unlock(&d->lock);
 }
 
 void debts_tick(struct debts *d, uint8_t head, tell_function *tell, void *arg)

@@ -1,10 +1,8 @@
 #include "node/core/cluster/names.h"
 
+#include "base/auto.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "node/core/runtime/services.h"
-
-#include <pthread.h>
 
 /* A message between nodes: a head, then {name, u32 seconds left} each. */
 enum {
@@ -79,12 +77,11 @@ void names_add_for(struct names *n, const uint8_t name[KNOWN_NAME_N], uint32_t k
     if (keep_s == 0 || known_table_get(n->table, name, now) > now + n->fresh_s)
         return;
     known_table_put(n->table, name, now + keep_s, now);
-    pthread_mutex_lock(&n->lock);
+    AUTO_LOCK(&n->lock);
     if (buf_len(&n->news) + ENTRY_N <= NEWS_MAX) {
         buf_append(&n->news, name, KNOWN_NAME_N);
         buf_put_u32(&n->news, keep_s);
     }
-    pthread_mutex_unlock(&n->lock);
 }
 
 /* ---- between nodes ---- */
@@ -102,7 +99,7 @@ void names_told(struct names *n, struct slice bytes, int64_t now_ms)
 
 void names_member_up(struct names *n, uint64_t member)
 {
-    pthread_mutex_lock(&n->lock);
+    AUTO_LOCK(&n->lock);
     unsigned i = 0;
     while (i < n->behind_n && n->behind[i].member != member)
         i++;
@@ -110,14 +107,13 @@ void names_member_up(struct names *n, uint64_t member)
         n->behind[i] = (struct catch_up){.member = member};
         n->behind_n += i == n->behind_n;
     }
-    pthread_mutex_unlock(&n->lock);
 }
 
 /* The next piece for the last one in the list, which leaves it when it has all. Returns who that is, or 0. */
 static uint64_t piece_write(struct names *n, int64_t now_ms, struct buf *out)
 {
     uint64_t member = 0;
-    pthread_mutex_lock(&n->lock);
+    AUTO_LOCK(&n->lock);
     if (n->behind_n > 0) {
         struct catch_up *c = &n->behind[n->behind_n - 1];
         member = c->member;
@@ -125,20 +121,18 @@ static uint64_t piece_write(struct names *n, int64_t now_ms, struct buf *out)
             known_table_write(n->table, c->part, seconds(now_ms), out);
         n->behind_n -= c->part == KNOWN_PARTS;
     }
-    pthread_mutex_unlock(&n->lock);
     return member;
 }
 
 static bool news_write(struct names *n, int64_t now_ms, struct buf *out)
 {
-    pthread_mutex_lock(&n->lock);
+    AUTO_LOCK(&n->lock);
     bool any = buf_len(&n->news) > 0 || now_ms - n->told_ms >= QUIET_MS;
     if (any) {
         buf_append_slice(out, buf_slice(&n->news));
         buf_clear(&n->news);
         n->told_ms = now_ms;
     }
-    pthread_mutex_unlock(&n->lock);
     return any;
 }
 

@@ -1,5 +1,6 @@
 #include "node/core/cluster/problems.h"
 
+#include "base/auto.h"
 #include "base/json_string.h"
 #include "node/core/cluster/redundancy.h"
 #include "node/core/cluster/setting.h"
@@ -13,8 +14,8 @@
 #include "store/queue.h"
 #include "store/safe_defaults.h"
 #include "store/sending_stop.h"
+#include "store/setting_read.h"
 
-#include <pthread.h>
 #include <stdio.h>
 
 enum { RENEWAL_MS = 60 * 1000 /* takes some seconds */ };
@@ -183,7 +184,7 @@ void problems_judge(const struct replication_status *s, struct conditions *out)
 /* Whoever has an old certificate is let in with it until the node has a new one. */
 static void unrenewed(const struct replication_status *s, struct store_view *v, int64_t now_ms, struct conditions *out)
 {
-    const int64_t since_ms = (int64_t)setting_get_number(v, "member.renew", INT64_MAX);
+    const int64_t since_ms = (int64_t)store_setting_u64(v, "member.renew", INT64_MAX);
     for (const struct member_status *m = s->members; since_ms && m < s->members + s->n; m++) {
         struct store_member x;
         bool old = store_member_get(v, m->id, &x) == 0 && x.instance != 0 && x.pinned_ms < since_ms;
@@ -253,10 +254,8 @@ static bool has_forward(struct store_view *v)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     static struct store_forward_search search;
-    pthread_mutex_lock(&lock);
-    bool found = store_forward_find(v, &search, FORWARD_STEPS);
-    pthread_mutex_unlock(&lock);
-    return found;
+    AUTO_LOCK(&lock);
+    return store_forward_find(v, &search, FORWARD_STEPS);
 }
 
 static void forwards(struct replication *r, struct store_view *v, struct conditions *out)
@@ -273,10 +272,9 @@ static void forwards(struct replication *r, struct store_view *v, struct conditi
 static void crashes(struct store *store, struct conditions *out)
 {
     enum { NAMED_MAX = 5 };
-    json_t *rows = crash_report(store), *others = json_object(), *row;
+    json_auto_t *rows = crash_report(store), *others = json_object();
     unsigned named[2] = {0}, other_n = 0;
-    const char *node;
-    for (size_t i = 0; (row = json_array_get(rows, i)); i++) {
+    JSON_EACH(row, rows) {
         const enum condition_code code = crash_report_condition(row);
         bool is_message = code == CONDITION_MESSAGE_BLOCKED;
         if (code == CONDITION_NODE_CRASHED) {
@@ -290,10 +288,9 @@ static void crashes(struct store *store, struct conditions *out)
             out->list[out->n - 1].since_ms = json_get_int(row, "time_ms");
         }
     }
-    json_object_foreach(others, node, row)
+    JSON_EACH_MEMBER(node, row, others)
+
         condition_add_for(out, CONDITION_NODE_CRASHED, node, "crashes of maild: %u", other_n);
-    json_decref(others);
-    json_decref(rows);
 }
 
 void problems_find(const struct replication_status *s, struct services *services)

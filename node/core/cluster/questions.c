@@ -1,5 +1,6 @@
 #include "node/core/cluster/questions.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/numbers.h"
@@ -163,15 +164,12 @@ static void answer_tell(struct replication *r, uint64_t member, enum tell_kind k
 
 void asked_answer(struct asked **ap, struct slice answer)
 {
-    struct asked *a = *ap;
+    AUTO_FREE struct asked *a = PTR_TAKE(*ap);
     struct replication *r = a->all->services->replication;
-    *ap = NULL;
     if (answer.n > QUESTION_ANSWER_MAX)
         answer.n = 0;
-    if (!r) {
-        mem_free(a); /* the node ends */
+    if (!r) /* the node ends */
         return;
-    }
     if (a->member == 0) {
         struct replication_now now;
         replication_now(r, &now);
@@ -179,7 +177,6 @@ void asked_answer(struct asked **ap, struct slice answer)
     } else {
         answer_tell(r, a->member, TELL_ANSWER, a->serial, answer);
     }
-    mem_free(a);
 }
 
 static void told_run(struct task *t)

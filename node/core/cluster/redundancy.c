@@ -2,6 +2,7 @@
 
 #include "node/core/cluster/setting.h"
 #include "replication/joining.h"
+#include "store/setting_read.h"
 
 enum { VOTER = 1, STANDBY = 0 };
 
@@ -50,7 +51,7 @@ void redundancy_problems_find(const struct replication_status *s, struct replica
         ready += is_candidate(v, &s->members[i]) && has_caught_up(&s->members[i]);
     }
     bool too_few = voters + ready < replication_voters_wanted(r);
-    bool has_shrunk = has_lost_member(s, setting_get_number(v, "member.last", UINT64_MAX));
+    bool has_shrunk = has_lost_member(s, store_setting_u64(v, "member.last", UINT64_MAX));
     for (unsigned i = 0; too_few && i < s->n; i++) {
         const struct member_status *m = &s->members[i];
         if (!is_candidate(v, m) || has_caught_up(m))

@@ -27,19 +27,17 @@ struct restarter {
 /* The first one in that state, other than `except`. */
 static json_t *row_in(const json_t *run, const char *state, const json_t *except)
 {
-    const json_t *rows = json_object_get(run, "nodes");
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        if (json_array_get(rows, i) != except && json_member_is(json_array_get(rows, i), "state", state))
-            return json_array_get(rows, i);
+    JSON_EACH(row, json_object_get(run, "nodes"))
+        if (row != except && json_member_is(row, "state", state))
+            return row;
     return NULL;
 }
 
 static json_t *row_of(const json_t *run, uint64_t id)
 {
-    const json_t *rows = json_object_get(run, "nodes");
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        if (json_get_u64(json_array_get(rows, i), "id") == id)
-            return json_array_get(rows, i);
+    JSON_EACH(row, json_object_get(run, "nodes"))
+        if (json_get_u64(row, "id") == id)
+            return row;
     return NULL;
 }
 

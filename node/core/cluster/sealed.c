@@ -1,5 +1,6 @@
 #include "node/core/cluster/sealed.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/url.h"
 #include "node/core/settings/route_password.h"
@@ -56,12 +57,10 @@ typedef int secret_change(struct replication *r, const char *setting, struct sli
 static int route_password_change(struct replication *r, const char *setting, struct slice value, secret_change *change,
                                  struct buf *out)
 {
-    struct buf before = {0}, after = {0};
+    AUTO_SECRET before = {}, after = {};
     route_password_read(value, &before);
     int rc = change(r, setting, buf_slice(&before), &after);
     route_password_write(buf_slice(&after), out);
-    buf_wipe(&before);
-    buf_wipe(&after);
     return rc;
 }
 

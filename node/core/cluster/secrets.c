@@ -1,9 +1,7 @@
 #include "node/core/cluster/secrets.h"
 
+#include "base/auto.h"
 #include "base/hash.h"
-#include "base/mem.h"
-
-#include <pthread.h>
 
 struct secrets {
     pthread_mutex_t lock;
@@ -72,21 +70,19 @@ unsigned secrets_get(struct secrets *s, int64_t now_ms, struct secret out_r[SECR
 
 void secrets_forget(struct secrets *s, int64_t before_ms)
 {
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     s->oldest_ms = before_ms;
-    pthread_mutex_unlock(&s->lock);
 }
 
 void secrets_write(struct secrets *s, int64_t now_ms, struct buf *out)
 {
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     old_drop(s, now_ms);
     buf_put_u8(out, (uint8_t)s->n);
     for (unsigned i = 0; i < s->n; i++) {
         buf_put_u32(out, (uint32_t)((now_ms - s->all[i].made_ms) / 1000));
         buf_append(out, s->all[i].key, SECRET_N);
     }
-    pthread_mutex_unlock(&s->lock);
 }
 
 static void take(struct secrets *s, const uint8_t *key, int64_t made_ms)
@@ -102,7 +98,7 @@ static void take(struct secrets *s, const uint8_t *key, int64_t made_ms)
 
 void secrets_read(struct secrets *s, int64_t now_ms, struct reader *in)
 {
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     for (unsigned n = read_u8(in); n > 0; n--) {
         int64_t age = (int64_t)read_u32(in) * 1000;
         struct slice key = read_exact(in, SECRET_N);
@@ -110,5 +106,4 @@ void secrets_read(struct secrets *s, int64_t now_ms, struct reader *in)
             take(s, key.p, now_ms - age);
     }
     old_drop(s, now_ms);
-    pthread_mutex_unlock(&s->lock);
 }

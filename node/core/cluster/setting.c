@@ -19,11 +19,6 @@ struct slice setting_of_member(struct store_view *v, uint64_t member, const char
     return setting_get(v, name);
 }
 
-uint64_t setting_get_number(struct store_view *v, const char *name, uint64_t max)
-{
-    return slice_u64_or(setting_get(v, name), max, 0);
-}
-
 json_t *setting_record(struct store_view *v, const char *name, struct arena *a, struct slice *stored_r)
 {
     const struct slice value = setting_get(v, name);

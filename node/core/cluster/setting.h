@@ -15,8 +15,6 @@
 struct slice setting_get(struct store_view *v, const char *name);
 /* The same for a member's own setting, such as its "role" or "zone". */
 struct slice setting_of_member(struct store_view *v, uint64_t member, const char *key);
-/* 0 if it is unset, or no decimal number up to `max`. */
-uint64_t setting_get_number(struct store_view *v, const char *name, uint64_t max);
 /* A JSON record as a new reference, or NULL. stored_r, which may be NULL, gets its bytes, in the arena. */
 json_t *setting_record(struct store_view *v, const char *name, struct arena *a, struct slice *stored_r);
 

@@ -1,5 +1,6 @@
 #include "node/core/cluster/writes.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "node/core/cluster/setting.h"
 #include "node/core/runtime/proposal.h"
@@ -28,12 +29,10 @@ int write_command(struct services *s, struct waiter *w, const Merlion__Command *
 
 int write_command_within(struct services *s, unsigned wait_ms, const Merlion__Command *c, struct err_detail *e)
 {
-    struct waiter w;
+    AUTO(waiter) w;
     waiter_init(&w);
     w.wait_ms = wait_ms;
-    const int rc = write_command(s, &w, c, NULL, NULL, e);
-    waiter_close(&w);
-    return rc;
+    return write_command(s, &w, c, NULL, NULL, e);
 }
 
 int write_setting(struct services *s, struct waiter *w, const char *name, struct slice value, struct err_detail *e)
@@ -45,14 +44,13 @@ int write_setting(struct services *s, struct waiter *w, const char *name, struct
 
 int read_barrier_wait(struct services *s, unsigned wait_ms, struct err_detail *e)
 {
-    struct waiter w;
+    AUTO(waiter) w;
     struct read_barrier barrier = {
         .task.run = waiter_back, .home = &w.home, .deadline_ms = clock_steady_ms() + wait_ms};
     waiter_init(&w);
     w.away = 1;
     replication_read(s->replication, &barrier);
     waiter_wait(&w);
-    waiter_close(&w);
     return barrier.status ? err_set(e, ERR_UNAVAILABLE, "the cluster has no quorum") : 0;
 }
 

@@ -8,8 +8,7 @@ static Merlion__UidRange **ranges(struct arena *a, const struct uid_set *set, si
     *n_r = set ? set->n : 0;
     Merlion__UidRange **out = arena_alloc(a, (*n_r + 1) * sizeof *out);
     for (size_t i = 0; i < *n_r; i++) {
-        out[i] = arena_alloc(a, sizeof **out);
-        merlion__uid_range__init(out[i]);
+        out[i] = PROTO_NEW(a, UidRange, uid_range);
         out[i]->first = set->ranges[i].first;
         out[i]->last = set->ranges[i].last;
     }
@@ -46,8 +45,7 @@ static void pack_places(struct arena *a, Merlion__Deliver *op, const struct writ
     op->n_places = w->account_n;
     op->places = arena_alloc(a, (w->account_n + 1) * sizeof *op->places);
     for (unsigned i = 0; i < w->account_n; i++) {
-        op->places[i] = arena_alloc(a, sizeof **op->places);
-        merlion__place__init(op->places[i]);
+        op->places[i] = PROTO_NEW(a, Place, place);
         op->places[i]->mailbox = names[i];
         op->places[i]->use = w->places[i];
     }

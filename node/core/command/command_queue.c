@@ -23,11 +23,7 @@ static char *destination_of(struct arena *a, const struct foreign_recipient *r)
         at--;
     snprintf(name, sizeof name, "%s%s", r->quarantined ? QUARANTINE_PREFIX : "",
              address_ascii(slice_from(r->address, at), text));
-    char *out = arena_str(a, slice_str(name));
-    for (char *p = out; *p; p++)
-        if (*p >= 'A' && *p <= 'Z')
-            *p = (char)(*p + ('a' - 'A'));
-    return out;
+    return (char *)arena_lower(a, slice_str(name)).p;
 }
 
 static int routed_order(const void *a, const void *b)

@@ -1,9 +1,9 @@
 /* Checks of maild.conf as a whole: required keys, names, addresses and ports. It also derives the defaults that depend on
  * other keys. Nothing here uses the network. The thread that loads the file. */
+#include "base/auto.h"
 #include "node/core/config/internal.h"
 
 #include "base/inside.h"
-#include "base/mem.h"
 #include "base/split.h"
 #include "replication/addresses.h"
 
@@ -95,11 +95,6 @@ static bool covers(struct slice a, struct slice b)
     if (IN6_IS_ADDR_UNSPECIFIED(&x))
         return true;
     return address_parse(b, &y) && (IN6_ARE_ADDR_EQUAL(&x, &y) || (is_ipv4_wildcard(&x) && IN6_IS_ADDR_V4MAPPED(&y)));
-}
-
-static bool overlap(struct slice a, struct slice b)
-{
-    return covers(a, b) || covers(b, a);
 }
 
 /* ---- sections ---- */
@@ -265,7 +260,8 @@ static void socket_validate(struct config *c, const char *section, const struct 
     peer_ports_validate(c, section, l, line);
     for (unsigned i = 0; i < n; i++) {
         const struct listener_config *other = &c->listeners[i].listener;
-        if (other->port == l->port && overlap(slice_str(other->address), slice_str(l->address)))
+        if (other->port == l->port && (covers(slice_str(other->address), slice_str(l->address)) ||
+                                       covers(slice_str(l->address), slice_str(other->address))))
             config_report(c, CONFIG_ERROR, line, "[%s] address %s port %u is already used by [listener %s]%s", section,
                           l->address, l->port, c->listeners[i].name,
                           strcmp(other->address, l->address) ? ": [::] includes all IPv6 and IPv4 addresses, and "
@@ -326,11 +322,10 @@ static void balancer_validate(struct config *c)
 {
     struct inside_address parsed;
     for (struct slice rest = slice_str(c->shared_address); rest.n > 0;) {
-        char *address = mem_strndup(split_next(&rest, ' '));
+        AUTO_FREE char *address = mem_strndup(split_next(&rest, ' '));
         if (*address && !inside_parse(address, &parsed))
             REPORT(c, CONFIG_ERROR, "balancer", "address",
                    "[balancer] address = %s: expected IP addresses, such as 192.0.2.10", c->shared_address);
-        mem_free(address);
     }
     for (const struct config_listener *l = c->listeners; l < c->listeners + c->listener_n; l++)
         if (l->listener.proxy && is_wildcard(slice_str(l->listener.address)))

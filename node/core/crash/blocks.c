@@ -1,6 +1,7 @@
 /* The node's crash records: their file, and the blocks that they set. A mutex guards the set. */
 #include "node/core/crash/blocks.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/crash_generation.h"
 #include "base/file.h"
@@ -12,7 +13,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -42,10 +42,8 @@ static void change_end(bool has_changed)
 
 json_t *crashes_copy(void)
 {
-    pthread_mutex_lock(&lock);
-    json_t *copy = records ? json_deep_copy(records) : json_object();
-    pthread_mutex_unlock(&lock);
-    return copy;
+    AUTO_LOCK(&lock);
+    return records ? json_deep_copy(records) : json_object();
 }
 
 uint64_t crashes_version(void)
@@ -134,9 +132,9 @@ void crashes_refresh(struct store *store)
     if (version == 0 || store_view_open(store, &v))
         return;
     change_begin();
-    for (void *it = json_object_iter(records); it; it = json_object_iter_next(records, it))
-        if (!crash_record_is_cleared(json_object_iter_value(it)))
-            has_changed |= message_resolve(v, json_object_iter_value(it));
+    JSON_EACH_MEMBER(key, value, records)
+        if (!crash_record_is_cleared(value))
+            has_changed |= message_resolve(v, value);
     change_end(has_changed);
 }
 
@@ -147,12 +145,11 @@ int crashes_save(struct err_detail *e)
     uint64_t current = version;
     if (current == saved_version)
         return 0;
-    json_t *set = crashes_copy();
+    json_auto_t *set = crashes_copy();
     char *text = json_dumps(set, JSON_INDENT(1));
     int error =
         text ? file_replace_at(directory, new_name, directory, file_name, slice_str(text), FILE_DURABLE) : ENOMEM;
     free(text);
-    json_decref(set);
     if (error)
         return err_set(e, ERR_IO, "cannot save the crash records: %s", strerror(error));
     saved_version = current;

@@ -51,8 +51,8 @@ json_t *crash_set_sorted(json_t *set)
 {
     json_t **records = mem_alloc(json_object_size(set) * sizeof(json_t *)), *sorted = json_array();
     size_t n = 0;
-    for (void *it = json_object_iter(set); it; it = json_object_iter_next(set, it))
-        records[n++] = json_object_iter_value(it);
+    JSON_EACH_MEMBER(key, value, set)
+        records[n++] = value;
     qsort(records, n, sizeof(json_t *), by_importance);
     for (size_t i = 0; i < n; i++)
         json_array_append(sorted, records[i]);
@@ -77,8 +77,8 @@ static void trim(json_t *set)
 bool crash_set_merge(json_t *set, json_t *other)
 {
     json_auto_t *before = json_deep_copy(set);
-    for (void *it = json_object_iter(other); it; it = json_object_iter_next(other, it)) {
-        json_auto_t *record = json_deep_copy(json_object_iter_value(it));
+    JSON_EACH_MEMBER(key, value, other) {
+        json_auto_t *record = json_deep_copy(value);
         const char *id = json_get_text(record, "id");
         if (json_object_get(set, id))
             json_object_update_missing(json_object_get(set, id), record);
@@ -161,9 +161,9 @@ static void record_count(struct tally *t, const json_t *record, int64_t now_ms)
 struct number_map crash_set_blocks(json_t *set, int64_t now_ms)
 {
     struct tally t = {.sums = mem_zalloc(json_object_size(set) * CRASH_SCOPES * sizeof *t.sums)};
-    for (void *it = json_object_iter(set); it; it = json_object_iter_next(set, it))
-        if (!crash_record_is_cleared(json_object_iter_value(it)))
-            record_count(&t, json_object_iter_value(it), now_ms);
+    JSON_EACH_MEMBER(key, value, set)
+        if (!crash_record_is_cleared(value))
+            record_count(&t, value, now_ms);
     number_map_close(&t.places);
     mem_free(t.sums);
     return t.blocks;
@@ -188,8 +188,7 @@ unsigned crash_set_clear(json_t *set, const char *id, int64_t now_ms)
     for (enum crash_scope scope = 0; scope < CRASH_SCOPES; scope++)
         if (scopes & 1U << scope)
             (void)number_map_add(&lifted, crash_key(&c, scope), 0);
-    for (void *it = json_object_iter(set); it; it = json_object_iter_next(set, it)) {
-        json_t *record = json_object_iter_value(it);
+    JSON_EACH_MEMBER(key, record, set) {
         if (!crash_record_is_cleared(record) && (!id || record == named || crash_record_blocks(record, &lifted))) {
             json_object_set_new(record, "cleared", json_true());
             cleared++;

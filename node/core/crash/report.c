@@ -84,18 +84,15 @@ static json_t *row_json(struct store_view *v, const json_t *record, const struct
 
 json_t *crash_report(struct store *store)
 {
-    json_t *set = crashes_copy(), *sorted = crash_set_sorted(set), *rows = json_array();
+    json_auto_t *set = crashes_copy(), *sorted = crash_set_sorted(set);
+    json_t *rows = json_array();
     struct number_map blocks = crash_set_blocks(set, clock_wall_ms());
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     if (json_array_size(sorted) > 0 && store_view_open(store, &v))
         v = NULL; /* numbers stand in for names */
     for (size_t i = 0; i < json_array_size(sorted) && !crash_record_is_cleared(json_array_get(sorted, i)); i++)
         json_array_append_new(rows, row_json(v, json_array_get(sorted, i), &blocks));
-    if (v)
-        store_view_close(&v);
     number_map_close(&blocks);
-    json_decref(sorted);
-    json_decref(set);
     return rows;
 }
 

@@ -17,9 +17,7 @@ bool body_is_cold(struct services *s, const struct body_hash *hash)
 {
     AUTO_VIEW v = nullptr;
     struct store_content c;
-    if (store_view_open(s->store, &v) != 0)
-        return false;
-    return store_content_get(v, hash, &c) == 0 && c.pack;
+    return store_view_open(s->store, &v) == 0 && store_content_get(v, hash, &c) == 0 && c.pack;
 }
 
 static void request_done(struct task *t);

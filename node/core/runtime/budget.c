@@ -1,10 +1,8 @@
 #include "node/core/runtime/budget.h"
 
+#include "base/auto.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/task.h"
-
-#include <pthread.h>
 
 enum { BUCKETS = 1024, CLASSES = 65 };
 
@@ -99,7 +97,7 @@ static uint64_t held_by(const struct holder *h)
 
 void budget_join(struct budget *b, struct budget_claim *c, uint64_t account, void (*revoke)(struct budget_claim *c))
 {
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     struct holder **at = place(b, account);
     if (!*at) {
         *at = mem_zalloc(sizeof **at);
@@ -109,12 +107,11 @@ void budget_join(struct budget *b, struct budget_claim *c, uint64_t account, voi
     }
     *c = (struct budget_claim){.revoke = revoke, .holder = *at};
     list_append(&(*at)->claims, &c->link);
-    pthread_mutex_unlock(&b->lock);
 }
 
 bool budget_take(struct budget *b, struct budget_claim *c, uint64_t octets)
 {
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     while (!c->revoked && octets > b->octets - b->used) {
         struct budget_claim *other = claim_to_revoke(b, held_by(c->holder) + octets);
         if (!other)
@@ -126,28 +123,25 @@ bool budget_take(struct budget *b, struct budget_claim *c, uint64_t octets)
     bool ok = !c->revoked && octets <= b->octets - b->used;
     if (ok)
         count(b, c, octets, 0);
-    pthread_mutex_unlock(&b->lock);
     return ok;
 }
 
 void budget_shrink(struct budget *b, struct budget_claim *c, uint64_t to)
 {
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     if (c->octets > to)
         count(b, c, 0, c->octets - to);
-    pthread_mutex_unlock(&b->lock);
 }
 
 void budget_keep(struct budget *b, struct budget_claim *c)
 {
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     c->kept = true;
-    pthread_mutex_unlock(&b->lock);
 }
 
 void budget_leave(struct budget *b, struct budget_claim *c)
 {
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     struct holder *h = c->holder;
     count(b, c, 0, c->octets);
     list_remove(&c->link);
@@ -156,31 +150,24 @@ void budget_leave(struct budget *b, struct budget_claim *c)
         list_remove(&h->in_class);
         mem_free(h);
     }
-    pthread_mutex_unlock(&b->lock);
 }
 
 bool budget_has(struct budget *b, uint64_t account, uint64_t octets)
 {
-    pthread_mutex_lock(&b->lock);
-    bool ok = octets <= b->octets - b->used || claim_to_revoke(b, held_by(*place(b, account)) + octets);
-    pthread_mutex_unlock(&b->lock);
-    return ok;
+    AUTO_LOCK(&b->lock);
+    return octets <= b->octets - b->used || claim_to_revoke(b, held_by(*place(b, account)) + octets);
 }
 
 uint64_t budget_used(struct budget *b)
 {
-    pthread_mutex_lock(&b->lock);
-    uint64_t used = b->used;
-    pthread_mutex_unlock(&b->lock);
-    return used;
+    AUTO_LOCK(&b->lock);
+    return b->used;
 }
 
 uint64_t budget_held(struct budget *b, uint64_t account)
 {
-    pthread_mutex_lock(&b->lock);
-    uint64_t held = held_by(*place(b, account));
-    pthread_mutex_unlock(&b->lock);
-    return held;
+    AUTO_LOCK(&b->lock);
+    return held_by(*place(b, account));
 }
 
 bool budget_used_over(struct budget *b, unsigned part)

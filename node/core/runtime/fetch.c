@@ -1,8 +1,9 @@
 /* One HTTP request as a libcurl easy handle: its options, its limits and its result. On the client's thread. */
+#include "base/auto.h"
+#include "io/loop.h"
 #include "node/core/runtime/fetch_internal.h"
 
 #include "base/inside.h"
-#include "base/mem.h"
 #include "base/url.h"
 
 #include <openssl/err.h>
@@ -256,12 +257,11 @@ void fetch_connect(struct fetch_transfer *t, const char *addresses)
 
 bool fetch_url_is_valid(struct slice url)
 {
-    char *text = mem_strndup(url);
+    AUTO_FREE char *text = mem_strndup(url);
     CURLU *parsed = curl_url();
     bool valid = url_is_http(url) && curl_url_set(parsed, CURLUPART_URL, text, 0) == CURLUE_OK;
     curl_url_cleanup(parsed);
     mem_wipe(text, url.n);
-    mem_free(text);
     return valid;
 }
 
@@ -353,8 +353,7 @@ void fetch_begin(struct fetch *f, struct fetch_client *client)
     if (!t->url)
         mem_lacking(0);
     list_append(&client->transfers, &t->link);
-    uv_timer_init(client->timer.loop, &t->deadline);
-    t->deadline.data = t;
+    loop_timer_init(client->timer.loop, &t->deadline, t);
     t->error = url_read(t);
     connection_configure(t);
     tls_configure(t);

@@ -1,8 +1,6 @@
 #include "node/core/runtime/known_table.h"
 
-#include "base/mem.h"
-
-#include <pthread.h>
+#include "base/auto.h"
 
 /* Each part is a table of its own, so that none is locked or grows for long: by a name's first octet, then a place by
  * the next ones, or one of those behind it. */
@@ -72,17 +70,15 @@ static void grow(struct part *p, uint32_t now)
 uint32_t known_table_get(struct known_table *t, const uint8_t name[KNOWN_NAME_N], uint32_t now)
 {
     struct part *p = &t->part[name[0]];
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     const struct entry *e = place(p, name);
-    uint32_t until = e->until > now && memcmp(e->name, name, KNOWN_NAME_N) == 0 ? e->until : 0;
-    pthread_mutex_unlock(&p->lock);
-    return until;
+    return e->until > now && memcmp(e->name, name, KNOWN_NAME_N) == 0 ? e->until : 0;
 }
 
 void known_table_put(struct known_table *t, const uint8_t name[KNOWN_NAME_N], uint32_t until, uint32_t now)
 {
     struct part *p = &t->part[name[0]];
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     struct entry *e = place(p, name);
     bool same = e->until && memcmp(e->name, name, KNOWN_NAME_N) == 0;
     while (!same && e->until > now && p->size < KNOWN_PART_MAX) {
@@ -92,13 +88,12 @@ void known_table_put(struct known_table *t, const uint8_t name[KNOWN_NAME_N], ui
     if (!same || until > e->until)
         e->until = until;
     memcpy(e->name, name, KNOWN_NAME_N);
-    pthread_mutex_unlock(&p->lock);
 }
 
 void known_table_write(struct known_table *t, unsigned part, uint32_t now, struct buf *out)
 {
     struct part *p = &t->part[part];
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     for (uint32_t i = 0; i < p->size; i++) {
         const struct entry *e = &p->entries[i];
         if (e->until <= now)
@@ -106,5 +101,4 @@ void known_table_write(struct known_table *t, unsigned part, uint32_t now, struc
         buf_append(out, e->name, KNOWN_NAME_N);
         buf_put_u32(out, e->until - now);
     }
-    pthread_mutex_unlock(&p->lock);
 }

@@ -1,8 +1,6 @@
 #include "node/core/runtime/lanes.h"
 
-#include "base/mem.h"
-
-#include <pthread.h>
+#include "base/auto.h"
 
 enum { BUCKETS = 256 };
 
@@ -45,7 +43,7 @@ bool lanes_enter(struct lanes *l, struct ticket *t)
 
 void lanes_leave(struct lanes *l, struct ticket *t)
 {
-    pthread_mutex_lock(&l->lock);
+    AUTO_LOCK(&l->lock);
     list_remove(&t->link);
     LIST_EACH_OF(struct ticket, other, &l->buckets[t->account % BUCKETS], link) {
         if (other->account == t->account && other->waits) {
@@ -54,5 +52,4 @@ void lanes_leave(struct lanes *l, struct ticket *t)
             break;
         }
     }
-    pthread_mutex_unlock(&l->lock);
 }

@@ -1,10 +1,10 @@
 #include "node/core/runtime/local_attributes.h"
 
+#include "base/auto.h"
 #include "base/json_string.h"
 #include "store/attribute_value.h"
 
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -21,17 +21,15 @@ static const char *key_of(uint64_t account, const char *name, char key_r[KEY_SIZ
 
 void local_attributes_open(void)
 {
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     if (!values)
         values = json_object();
-    pthread_mutex_unlock(&lock);
 }
 
 void local_attributes_close(void)
 {
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     json_decref(atomic_exchange(&values, NULL));
-    pthread_mutex_unlock(&lock);
 }
 
 struct slice local_attribute_get(struct store_view *v, struct arena *a, uint64_t account, const char *name)
@@ -40,22 +38,20 @@ struct slice local_attribute_get(struct store_view *v, struct arena *a, uint64_t
     struct slice value = attribute_value(v, owner_account(account), name);
     if (!values)
         return value;
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     const json_t *local = json_object_get(values, key_of(account, name, key));
     if (local)
         value = arena_copy(a, json_slice(local));
-    pthread_mutex_unlock(&lock);
     return value;
 }
 
 int local_attribute_replace(uint64_t account, const char *name, struct slice before, struct slice after)
 {
     char key[KEY_SIZE];
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     const json_t *local = json_object_get(values, key_of(account, name, key));
     const int rc = !values ? ERR_UNAVAILABLE : local && !slice_eq(json_slice(local), before) ? ERR_CONFLICT : 0;
     if (rc == 0)
         json_object_set_new_nocheck(values, key, json_stringn_nocheck(after.n ? (const char *)after.p : "", after.n));
-    pthread_mutex_unlock(&lock);
     return rc;
 }

@@ -1,12 +1,11 @@
 #include "node/core/runtime/metrics.h"
 
+#include "base/auto.h"
 #include "base/err.h"
 #include "base/list.h"
-#include "base/mem.h"
 #include "base/task.h"
 
 #include <math.h>
-#include <pthread.h>
 
 enum { BOUNDS_MAX = 32 };
 enum kind { KIND_COUNTER, KIND_COUNTER_READ, KIND_GAUGE, KIND_HISTOGRAM };
@@ -109,20 +108,17 @@ static struct series *series_get(struct metrics *m, enum kind kind, const char *
 
 struct counter *metrics_counter(struct metrics *m, const char *name, const char *help, const char *labels)
 {
-    pthread_mutex_lock(&m->lock);
-    struct series *s = series_get(m, KIND_COUNTER, name, help, labels);
-    pthread_mutex_unlock(&m->lock);
-    return &s->counter;
+    AUTO_LOCK(&m->lock);
+    return &series_get(m, KIND_COUNTER, name, help, labels)->counter;
 }
 
 static void read_add(struct metrics *m, enum kind kind, const char *name, const char *help, const char *labels,
                      double (*value)(void *arg), void *arg)
 {
-    pthread_mutex_lock(&m->lock);
+    AUTO_LOCK(&m->lock);
     struct series *s = series_get(m, kind, name, help, labels);
     s->value = value;
     s->arg = arg;
-    pthread_mutex_unlock(&m->lock);
 }
 
 void metrics_gauge(struct metrics *m, const char *name, const char *help, const char *labels,
@@ -134,11 +130,10 @@ void metrics_gauge(struct metrics *m, const char *name, const char *help, const 
 void metrics_gauge_family(struct metrics *m, const char *name, const char *help, metrics_family_writer *write,
                           void *arg)
 {
-    pthread_mutex_lock(&m->lock);
+    AUTO_LOCK(&m->lock);
     struct family *f = family_get(m, KIND_GAUGE, name, help);
     f->write = write;
     f->arg = arg;
-    pthread_mutex_unlock(&m->lock);
 }
 
 void metrics_counter_read(struct metrics *m, const char *name, const char *help, const char *labels,
@@ -166,11 +161,10 @@ static struct histogram *histogram_new(const double *bounds, unsigned bound_n)
 struct histogram *metrics_histogram(struct metrics *m, const char *name, const char *help, const char *labels,
                                     const double *bounds, unsigned bound_n)
 {
-    pthread_mutex_lock(&m->lock);
+    AUTO_LOCK(&m->lock);
     struct series *s = series_get(m, KIND_HISTOGRAM, name, help, labels);
     if (!s->histogram)
         s->histogram = histogram_new(bounds, bound_n);
-    pthread_mutex_unlock(&m->lock);
     return s->histogram;
 }
 
@@ -270,16 +264,15 @@ static void family_write(struct buf *out, const struct family *f)
 
 void metrics_write(struct metrics *m, struct buf *out)
 {
-    pthread_mutex_lock(&m->lock);
+    AUTO_LOCK(&m->lock);
     LIST_EACH(it, tmp, &m->families)
         family_write(out, container_of(it, struct family, link));
-    pthread_mutex_unlock(&m->lock);
 }
 
 uint64_t metrics_sum(struct metrics *m, const char *name, const char *label)
 {
     uint64_t sum = 0;
-    pthread_mutex_lock(&m->lock);
+    AUTO_LOCK(&m->lock);
     LIST_EACH_OF(struct family, f, &m->families, link) {
         if (strcmp(f->name, name) != 0)
             continue;
@@ -287,7 +280,6 @@ uint64_t metrics_sum(struct metrics *m, const char *name, const char *label)
             if (strstr(s->labels, label))
                 sum += atomic_load_explicit(&s->counter.value, memory_order_relaxed);
     }
-    pthread_mutex_unlock(&m->lock);
     return sum;
 }
 

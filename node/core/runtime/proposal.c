@@ -1,6 +1,6 @@
 #include "node/core/runtime/proposal.h"
 
-#include "base/mem.h"
+#include "base/auto.h"
 #include "node/core/runtime/one_zone.h"
 #include "node/core/runtime/waiter.h"
 
@@ -18,13 +18,12 @@ static int result_unpack(struct proposal *p, Merlion__Result **result_r)
 static void callback_run(struct task *t)
 {
     struct proposal *p = container_of(t, struct proposal, propose.task);
-    struct bytes *packed = p->propose.result; /* p may be gone after the callback */
+    AUTO_BYTES packed = p->propose.result; /* p may be gone after the callback */
     Merlion__Result *result;
     int status = result_unpack(p, &result);
     p->done(p, status, result);
     if (result)
         merlion__result__free_unpacked(result, NULL);
-    bytes_unref(&packed);
 }
 
 void proposal_prepare(struct proposal *p, struct task_queue *home, const Merlion__Command *command, int64_t deadline_ms,

@@ -1,17 +1,15 @@
 #include "node/core/runtime/proxy_trust.h"
 
+#include "base/auto.h"
 #include "base/bit_prefix.h"
-
-#include <pthread.h>
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct member_balancers members;
 
 void proxy_trust_set(const struct member_balancers *given)
 {
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     members = *given;
-    pthread_mutex_unlock(&lock);
 }
 
 /* The entry that merlion-setup wrote for this shared address, or nullptr. Those from --balancer follow it. */
@@ -48,16 +46,12 @@ static bool is_admitted(const struct network *listed, unsigned n, const char *ad
 
 bool proxy_is_trusted(const struct network *listed, unsigned n, const char *address)
 {
-    pthread_mutex_lock(&lock);
-    const bool is_trusted = is_admitted(listed, n, address, members.trusts_subnets);
-    pthread_mutex_unlock(&lock);
-    return is_trusted;
+    AUTO_LOCK(&lock);
+    return is_admitted(listed, n, address, members.trusts_subnets);
 }
 
 bool proxy_trust_will_end(const struct network *listed, unsigned n, const char *address)
 {
-    pthread_mutex_lock(&lock);
-    const bool ends = is_admitted(listed, n, address, true) && !is_admitted(listed, n, address, false);
-    pthread_mutex_unlock(&lock);
-    return ends;
+    AUTO_LOCK(&lock);
+    return is_admitted(listed, n, address, true) && !is_admitted(listed, n, address, false);
 }

@@ -1,8 +1,8 @@
 #include "node/core/runtime/reach.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,7 +15,7 @@ void reach_note(const char *name, bool is_reached, int64_t began_ms)
 {
     struct reach fresh = {}, *r = table;
     (void)snprintf(fresh.name, sizeof fresh.name, "%s", name);
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     for (struct reach *other = table; other < table + REACH_MAX && strcmp(r->name, fresh.name) != 0; other++)
         if (strcmp(other->name, fresh.name) == 0 || other->last_ms < r->last_ms)
             r = other;
@@ -27,15 +27,13 @@ void reach_note(const char *name, bool is_reached, int64_t began_ms)
         r->has_succeeded |= is_reached;
         r->last_ms = began_ms;
     }
-    pthread_mutex_unlock(&lock);
 }
 
 void reaches_get(struct reaches *all_r)
 {
     all_r->n = 0;
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     for (const struct reach *r = table; r < table + REACH_MAX; r++)
         if (r->name[0] && (!r->failures || clock_steady_ms() - r->last_ms < UNTESTED_MS))
             all_r->list[all_r->n++] = *r;
-    pthread_mutex_unlock(&lock);
 }

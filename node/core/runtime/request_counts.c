@@ -1,6 +1,7 @@
 #include "node/core/runtime/request_counts.h"
 
-#include <pthread.h>
+#include "base/auto.h"
+
 #include <stdatomic.h>
 #include <string.h>
 
@@ -45,9 +46,8 @@ void request_count_failed(const char *protocol, uint64_t account)
     atomic_fetch_add_explicit(&totals[i].failed, 1, memory_order_relaxed);
     if (account == 0)
         return;
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     request_failures_add(&failures[i], account, 1);
-    pthread_mutex_unlock(&lock);
 }
 
 struct request_totals request_totals_get(unsigned protocol)
@@ -68,9 +68,8 @@ void request_failures_add(struct request_failures *f, uint64_t account, uint32_t
 
 struct request_failures request_failures_take(unsigned protocol)
 {
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     struct request_failures taken = failures[protocol];
     failures[protocol] = (struct request_failures){0};
-    pthread_mutex_unlock(&lock);
     return taken;
 }

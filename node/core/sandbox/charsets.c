@@ -62,9 +62,8 @@ void charset_job_end(void *state)
 
 /* ---- in maild ---- */
 
-bool charset_job_is_valid(const struct parser_job *job, struct slice reply)
+bool charset_job_is_valid(const struct parser_job *, struct slice reply)
 {
-    (void)job;
     return reply.n > 0 && utf8_valid(slice_from(reply, 1));
 }
 

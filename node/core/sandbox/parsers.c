@@ -1,13 +1,12 @@
 #include "node/core/sandbox/parsers.h"
 
+#include "base/auto.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "node/core/crash/blocks.h"
 #include "node/core/runtime/compute.h"
 #include "node/core/sandbox/kinds.h"
 #include "node/core/sandbox/process.h"
 
-#include <pthread.h>
 #include <stdio.h>
 #include <sys/wait.h>
 
@@ -43,11 +42,10 @@ struct parsers {
 
 bool parsers_are_down(struct parsers *p, struct err_detail *e)
 {
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     bool down = p->start_error.text[0] != 0;
     if (e)
         *e = p->start_error;
-    pthread_mutex_unlock(&p->lock);
     return down;
 }
 
@@ -83,20 +81,17 @@ const struct background_calls parser_probe_job = {.run = probe};
 
 static struct parser_process *process_take(struct parsers *p)
 {
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     while (p->idle_n == 0)
         pthread_cond_wait(&p->released, &p->lock);
-    struct parser_process *process = p->idle[--p->idle_n];
-    pthread_mutex_unlock(&p->lock);
-    return process;
+    return p->idle[--p->idle_n];
 }
 
 static void process_release(struct parsers *p, struct parser_process *process)
 {
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     p->idle[p->idle_n++] = process;
     pthread_cond_signal(&p->released);
-    pthread_mutex_unlock(&p->lock);
 }
 
 /* ---- failures ---- */
@@ -104,10 +99,9 @@ static void process_release(struct parsers *p, struct parser_process *process)
 static bool is_refused(struct parsers *p, const struct parser_job *job)
 {
     bool found = crash_blocks_message(&job->hash);
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     for (size_t i = 0; !found && i < p->refusal_n && i < REFUSALS_MAX; i++)
         found = p->refusals[i].kind == job->kind && body_hash_eq(&p->refusals[i].hash, &job->hash);
-    pthread_mutex_unlock(&p->lock);
     return found;
 }
 
@@ -118,9 +112,8 @@ static void refuse(struct parsers *p, const struct parser_job *job, enum parser_
         crash_report_message(&job->hash, job->account, parser_kinds[job->kind].name);
     if (crash_blocks_message(&job->hash))
         return;
-    pthread_mutex_lock(&p->lock);
+    AUTO_LOCK(&p->lock);
     p->refusals[p->refusal_n++ % REFUSALS_MAX] = (struct refusal){job->hash, job->kind};
-    pthread_mutex_unlock(&p->lock);
 }
 
 static void failure_record(struct parsers *p, const struct parser_job *job, enum parser_fault fault, int status,

@@ -155,11 +155,10 @@ int report_job_result(struct slice result, struct report *report_r, struct repor
     return in.failed || in.in.n > 0 ? err_set(e, ERR_PROTOCOL, "malformed result") : rc;
 }
 
-bool report_job_is_valid(const struct parser_job *job, struct slice result)
+bool report_job_is_valid(const struct parser_job *, struct slice result)
 {
     struct report report;
     struct report_sender sender;
-    (void)job;
     int rc = report_job_result(result, &report, &sender, NULL);
     report_close(&report);
     return rc != ERR_PROTOCOL;

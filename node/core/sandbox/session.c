@@ -1,11 +1,10 @@
 /* A call has these arguments: u8 kind, u32 length and the u32 slots of ended sessions, u32 slot, the request. */
 #include "node/core/sandbox/session.h"
 
+#include "base/auto.h"
 #include "node/core/sandbox/child.h"
 #include "node/core/sandbox/kinds.h"
 #include "node/core/sandbox/process.h"
-
-#include <pthread.h>
 
 enum { KINDS = 2, PROCESSES = 4, FAILURES_MAX = 6 };
 
@@ -147,9 +146,8 @@ int parser_session_call(struct parser_session *s, struct slice request, struct b
 {
     int rc = PARSER_DOWN;
     if (!s->local) {
-        pthread_mutex_lock(&lock);
+        AUTO_LOCK(&lock);
         rc = parsers || s->process ? process_call(s, request, reply) : rc;
-        pthread_mutex_unlock(&lock);
     }
     if (rc)
         s->process = NULL;
@@ -165,10 +163,9 @@ void parser_session_end(struct parser_session *s)
     if (s->local)
         parser_kinds[s->kind].end(s->local);
     if (s->process) {
-        pthread_mutex_lock(&lock);
+        AUTO_LOCK(&lock);
         if (s->generation == s->process->generation)
             buf_put_u32(&s->process->ended, s->slot);
-        pthread_mutex_unlock(&lock);
     }
     *s = (struct parser_session){.kind = s->kind, .account = s->account};
 }

@@ -42,9 +42,7 @@ bool dkim_keys_setting(struct slice domain, char *name_r, size_t n)
 {
     char ascii[ADDRESS_TEXT_MAX];
     int len = snprintf(name_r, n, "dkim.%s", address_ascii(domain, ascii));
-    for (char *p = name_r; *p; p++)
-        if (*p >= 'A' && *p <= 'Z')
-            *p |= 0x20;
+    slice_lower(name_r, slice_str(name_r));
     return domain.n > 0 && len > 0 && (size_t)len < n;
 }
 
@@ -56,9 +54,8 @@ void dkim_key_record(const struct dkim_key *k, struct buf *out)
 
 bool dkim_key_shown(const struct dkim_key *k, struct slice record)
 {
-    struct buf p = {0};
+    AUTO_BUF p = {};
     dkim_value_pack(dkim_tag(record, "p"), &p);
     bool same = slice_eq(buf_slice(&p), k->public);
-    buf_close(&p);
     return same && !dkim_record_objection(record, k->kind);
 }

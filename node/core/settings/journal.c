@@ -1,6 +1,6 @@
 #include "node/core/settings/journal.h"
 
-#include "base/mem.h"
+#include "base/auto.h"
 #include "node/core/runtime/address.h"
 #include "node/core/settings/settings.h"
 
@@ -44,10 +44,8 @@ bool journal_is_broken(struct store_view *v)
 {
     if (setting_value(v, SETTING_JOURNAL_TO).n == 0)
         return false;
-    struct journal *j = mem_alloc(sizeof *j);
-    bool broken = !journal_find(v, j);
-    mem_free(j);
-    return broken;
+    AUTO_FREE struct journal *j = mem_alloc(sizeof *j);
+    return !journal_find(v, j);
 }
 
 bool journal_is_required(struct store_view *v)

@@ -1,6 +1,6 @@
 #include "node/core/settings/route.h"
 
-#include "base/mem.h"
+#include "base/auto.h"
 #include "base/order.h"
 #include "node/core/settings/route_credentials.h"
 #include "node/core/settings/route_password.h"
@@ -74,9 +74,7 @@ static bool line_next(struct lines *l, struct slice *line_r)
 static char *lower(struct slice s)
 {
     char *out = mem_strndup(s);
-    for (char *p = out; *p; p++)
-        if (*p >= 'A' && *p <= 'Z')
-            *p = (char)(*p + 32);
+    slice_lower(out, slice_str(out));
     return out;
 }
 
@@ -319,12 +317,11 @@ static int route_key_set(struct lines *l, struct route *r, struct slice key, str
                     "unknown key %.*s: expected host=, tls=, user=, password=, source=, family=, rate=, hold=, "
                     "auth=, dkim= or rewrite=",
                     (int)key.n, (const char *)key.p);
-    struct buf password = {0};
+    AUTO_SECRET password = {};
     if (to == &r->password)
         route_password_read(v, &password);
     mem_free(*to);
     *to = mem_strndup(to == &r->password ? buf_slice(&password) : v);
-    buf_wipe(&password);
     return 0;
 }
 
@@ -343,8 +340,9 @@ static int route_check(struct lines *l, struct route *r)
     return r->oauth ? oauth_check(l, r) : 0;
 }
 
-static int route_parse(struct lines *l, struct route *r, struct slice line)
+static int route_row(struct lines *l, void *row, struct slice line)
 {
+    struct route *r = row;
     struct slice pattern = slice_word(&line);
     r->pattern = mem_strdup("");
     if (!slice_eq(pattern, SLICE_LITERAL("*"))) {
@@ -417,8 +415,9 @@ static int pool_row(struct lines *l, void *row, struct slice line)
     return 0;
 }
 
-static int host_parse(struct lines *l, struct host *h, struct slice line)
+static int host_row(struct lines *l, void *row, struct slice line)
 {
+    struct host *h = row;
     struct slice name = slice_word(&line);
     h->name = lower(slice_first(name, ROUTE_TEXT_MAX));
     if (!word_ok(name))
@@ -454,16 +453,6 @@ static int table_parse(struct table *t, const char *name, struct slice text,
     return table_sort(&l, t);
 }
 
-static int route_row(struct lines *l, void *row, struct slice line)
-{
-    return route_parse(l, row, line);
-}
-
-static int host_row(struct lines *l, void *row, struct slice line)
-{
-    return host_parse(l, row, line);
-}
-
 int routes_new(struct slice routes, struct slice pools, struct slice hosts, struct routes **r_r, struct err_detail *e)
 {
     struct routes *r = mem_zalloc(sizeof *r);
@@ -490,8 +479,7 @@ int routes_new(struct slice routes, struct slice pools, struct slice hosts, stru
 
 void routes_free(struct routes **rp)
 {
-    struct routes *r = *rp;
-    *rp = NULL;
+    struct routes *r = PTR_TAKE(*rp);
     if (!r)
         return;
     for (unsigned i = 0; i < r->routes.n; i++) {
@@ -522,29 +510,24 @@ void routes_free(struct routes **rp)
 
 const struct route *route_find(const struct routes *r, struct slice destination)
 {
-    const struct route *found = NULL;
     if (destination.n == 0 || destination.n > ROUTE_TEXT_MAX)
         return &r->fallback;
-    char *name = lower(destination);
-    found = row_find(&r->routes, name);
+    AUTO_FREE char *name = lower(destination);
+    const struct route *found = row_find(&r->routes, name);
     for (const char *dot = name + 1; !found && (dot = strchr(dot, '.')); dot++)
         found = row_find(&r->routes, dot);
     if (!found)
         found = row_find(&r->routes, "");
-    mem_free(name);
     return found ? found : &r->fallback;
 }
 
 const struct route *route_find_sender(const struct routes *r, struct slice domain)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     buf_append_byte(&name, '@');
     buf_append_slice(&name, domain);
-    char *pattern = lower(buf_slice(&name));
-    const struct route *found = row_find(&r->routes, pattern);
-    mem_free(pattern);
-    buf_close(&name);
-    return found;
+    AUTO_FREE char *pattern = lower(buf_slice(&name));
+    return row_find(&r->routes, pattern);
 }
 
 bool route_any_has_sender(const struct routes *r)

@@ -64,6 +64,7 @@ struct routes;
 /* 0, or ERR_INVALID / ERR_TOOBIG with "line N: what, and what to write instead". *r_r is NULL then. */
 int routes_new(struct slice routes, struct slice pools, struct slice hosts, struct routes **r_r, struct err_detail *e);
 void routes_free(struct routes **r);
+#define AUTO_ROUTES __attribute__((cleanup(routes_free))) struct routes *
 
 /* The route of a destination; never NULL: without a match the default one (MX, TLS when offered). Lives as long as r.
  */

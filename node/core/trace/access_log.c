@@ -1,11 +1,11 @@
 /* The table behind the access record. Any thread adds to it, under the lock of one shard; the main loop writes it out. */
 #include "node/core/trace/access_log.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/varint.h"
 #include "node/core/trace/trace.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 
 constexpr size_t SHARDS = 32;
@@ -147,14 +147,13 @@ void access_log_add(struct access_log *log, const struct access_event *event, ac
     const uint64_t key = checksum64(slice_make(parts, sizeof parts));
     const int64_t now = replication_trusted_ms(log->services->replication);
     struct shard *s = &log->shards[key % SHARDS];
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     struct entry **e = &s->buckets[key / SHARDS % BUCKETS];
     while (*e && (*e)->key != key)
         e = &(*e)->next;
     if (!*e)
         *e = entry_describe(log, s, key, event, describe);
     event_add(s, *e, event, now);
-    pthread_mutex_unlock(&s->lock);
 }
 
 /* ---- writing ---- */
@@ -194,7 +193,7 @@ static void note_send(struct access_log *log, const struct entry *e, struct note
 /* Adds messages from `at` on, and returns where the next note begins. */
 static size_t messages_note(const struct entry *e, size_t at, bool with_contents, struct note *n)
 {
-    struct uid_set uids = {};
+    AUTO(uid_set) uids = {};
     uint8_t contents[NOTE_MESSAGES_MAX * VARINT_MAX];
     size_t used = 0;
     uint64_t previous = 0;
@@ -206,7 +205,6 @@ static size_t messages_note(const struct entry *e, size_t at, bool with_contents
     }
     note_uids(n, NOTE_UIDS, &uids);
     note_octets(n, NOTE_CONTENTS, slice_make(contents, used));
-    uid_set_close(&uids);
     return at;
 }
 
@@ -247,8 +245,7 @@ static void entry_write(struct access_log *log, struct entry *e)
     if (e->is_unsorted)
         qsort(e->messages, e->message_n, sizeof *e->messages, by_uid);
     entry_notes_write(log, e);
-    mem_free(e->messages);
-    e->messages = nullptr;
+    mem_free(PTR_TAKE(e->messages));
     e->is_unsorted = false;
     e->count = e->message_n = e->message_cap = 0;
 }
@@ -258,8 +255,7 @@ static void repeats_write(struct access_log *log, struct entry *e)
     entry_write(log, e->repeats);
     if (e->repeats)
         uid_set_close(&e->repeats->seen);
-    mem_free(e->repeats);
-    e->repeats = nullptr;
+    mem_free(PTR_TAKE(e->repeats));
 }
 
 static void shard_empty(struct access_log *log, struct shard *s)
@@ -288,19 +284,17 @@ void access_log_flush(struct access_log *log, const struct keys *accounts, bool 
     const int64_t now = clock_steady_ms();
     if (now >= log->day_ends_ms) {
         log->day_ends_ms = now + DAY_MS;
-        mem_free(log->spent);
-        log->spent = nullptr;
+        mem_free(PTR_TAKE(log->spent));
         keys_close(&log->exhausted);
     }
     for (struct shard *s = log->shards; s < log->shards + SHARDS; s++) {
-        pthread_mutex_lock(&s->lock);
+        AUTO_LOCK(&s->lock);
         for (; s->due; s->due = s->due->next_due)
             entry_write(log, s->due);
         if (s->bytes && (is_last || s->bytes > SHARD_BYTES_MAX || now >= s->ends_ms))
             shard_empty(log, s);
         else if (s->bytes && accounts)
             shard_repeats_write(log, s, accounts);
-        pthread_mutex_unlock(&s->lock);
     }
     batch_send(log);
 }
@@ -324,6 +318,5 @@ void access_log_free(struct access_log **log)
     buf_close(&(*log)->batch);
     mem_free((*log)->spent);
     keys_close(&(*log)->exhausted);
-    mem_free(*log);
-    *log = nullptr;
+    mem_free(PTR_TAKE(*log));
 }

@@ -110,9 +110,8 @@ void audit_note_read(const struct note_view *note, struct arena *a, struct audit
 Merlion__AuditEvent *audit_note_pack(const struct note_view *note, struct arena *a)
 {
     struct audit_record r;
-    Merlion__AuditEvent *e = arena_alloc(a, sizeof *e);
+    Merlion__AuditEvent *e = PROTO_NEW(a, AuditEvent, audit_event);
     audit_note_read(note, a, &r);
-    merlion__audit_event__init(e);
     e->id = r.id;
     e->time_ms = r.time_ms;
     e->who = binary_of(r.who);
@@ -128,13 +127,12 @@ Merlion__AuditEvent *audit_note_pack(const struct note_view *note, struct arena 
 
 void audit_previous_add(Merlion__AuditEvent *e, struct arena *a, const char *setting, struct slice value)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_printf(&text, PREVIOUS " %s ", setting);
     buf_append_slice(&text, value);
     struct slice detail = detail_make(a, buf_slice(&text));
     if (detail.n <= AUDIT_TEXT_MAX && utf8_valid(detail) && slice_find(detail, 0) == detail.n)
         e->detail = binary_of(detail);
-    buf_close(&text);
 }
 
 bool audit_previous_read(const struct audit_record *r, const char *setting, struct slice *value_r)

@@ -4,6 +4,7 @@
 #include "node/core/trace/audit_event.h"
 #include "node/core/trace/files.h"
 #include "node/core/trace/trace.h"
+#include "store/command_of.h"
 
 enum {
     WRITE_WAIT_MS = 2000,
@@ -28,8 +29,7 @@ static int batch_upload(struct audit_upload *u, struct slice *notes)
 {
     Merlion__AuditEvent *events[AUDIT_APPEND_MAX];
     Merlion__AuditAppend op = MERLION__AUDIT_APPEND__INIT;
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct note_view note;
     struct store_view *v;
     int rc = store_view_open(u->job->services->store, &v);
@@ -43,11 +43,9 @@ static int batch_upload(struct audit_upload *u, struct slice *notes)
     if (op.n_events < AUDIT_APPEND_MAX)
         notes->n = 0;
     op.events = events;
-    command.op_case = MERLION__COMMAND__OP_AUDIT_APPEND;
-    command.audit_append = &op;
+    Merlion__Command command = COMMAND_OF(AUDIT_APPEND, audit_append, &op);
     if (op.n_events > 0)
         rc = write_command_within(u->job->services, WRITE_WAIT_MS, &command, &u->job->error);
-    arena_close(&arena);
     return rc;
 }
 

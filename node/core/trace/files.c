@@ -7,7 +7,6 @@
 #include "node/core/trace/note.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -276,8 +275,7 @@ int64_t files_oldest_ms(const struct files *f)
 
 void files_close(struct files **fp)
 {
-    struct files *f = *fp;
-    *fp = NULL;
+    struct files *f = PTR_TAKE(*fp);
     if (!f)
         return;
     data_write(f);
@@ -311,8 +309,7 @@ struct files_reader *files_read(const char *folder, const char *name)
 
 void files_read_end(struct files_reader **rp)
 {
-    struct files_reader *r = *rp;
-    *rp = NULL;
+    struct files_reader *r = PTR_TAKE(*rp);
     if (!r)
         return;
     if (r->fd >= 0)

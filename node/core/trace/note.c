@@ -36,9 +36,8 @@ void note_octets(struct note *n, enum note_tag tag, struct slice text)
 
 void note_text(struct note *n, enum note_tag tag, struct slice text)
 {
-    struct buf hidden = {0};
+    AUTO_BUF hidden = {};
     note_octets(n, tag, slice_first(url_passwords_hide(text, &hidden), NOTE_TEXT_MAX));
-    buf_close(&hidden);
 }
 
 void note_number(struct note *n, enum note_tag tag, uint64_t number)
@@ -189,11 +188,9 @@ static uint64_t key_of(enum key_class c, struct slice text)
 {
     if ((c != KEY_ADDRESS && c != KEY_DOMAIN) || idn_is_ascii(text))
         return key_of_spelling(c, text);
-    struct buf normal = {0};
+    AUTO_BUF normal = {};
     idn_form_write(text, IDN_NFC, &normal);
-    uint64_t key = key_of_spelling(c, buf_slice(&normal));
-    buf_close(&normal);
-    return key;
+    return key_of_spelling(c, buf_slice(&normal));
 }
 
 uint64_t note_key_text(enum note_tag tag, struct slice text)

@@ -1,7 +1,7 @@
 #include "node/core/trace/search.h"
 
+#include "base/auto.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "node/core/trace/files.h"
 #include "node/core/trace/note.h"
 
@@ -126,8 +126,7 @@ struct search *search_open(const char *folder, struct search_query *q, size_t oc
 
 void search_end(struct search **sp)
 {
-    struct search *s = *sp;
-    *sp = NULL;
+    struct search *s = PTR_TAKE(*sp);
     if (!s)
         return;
     files_read_end(&s->files);
@@ -205,14 +204,13 @@ static bool has_place(const struct search *s, const struct note_view *v)
     uint64_t beyond = note_field_find(v, NOTE_BEYOND).number;
     if (v->kind != NOTE_CHANGED || !keys_has(&s->mailboxes, note_key_number(NOTE_MAILBOX, mailbox)))
         return false;
-    struct uid_set uids = {0};
+    AUTO(uid_set) uids = {0};
     note_uids_read(note_field_find(v, NOTE_UIDS).text, &uids);
     if (beyond || uids.n == 0) /* all of them: the mailbox itself was deleted */
         uid_set_add(&uids, beyond && beyond < UINT32_MAX ? (uint32_t)beyond : 1, UINT32_MAX);
     bool meets = false;
     for (unsigned i = 0; i < s->q.place_n && !meets; i++)
         meets = s->q.places[i].mailbox == mailbox && sets_meet(&s->q.places[i].uids, &uids);
-    uid_set_close(&uids);
     return meets;
 }
 

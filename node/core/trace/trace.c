@@ -1,7 +1,7 @@
 #include "node/core/trace/trace.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
-#include "base/log.h"
 #include "base/probe_account.h"
 #include "base/wait.h"
 #include "node/core/trace/access_log.h"
@@ -12,7 +12,6 @@
 #include "node/core/settings/settings.h"
 
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -355,11 +354,10 @@ static bool settings_read(struct trace *t)
 
 static void departures_keep(struct trace *t)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(t->services->store, &v))
         return;
     departures_note(&t->members, v, t->files[TRACE_LEFT], replication_trusted_ms(t->services->replication));
-    store_view_close(&v);
 }
 
 static void upkeep(struct trace *t)
@@ -435,10 +433,9 @@ static void *run(void *arg)
 
 static void tell(struct trace *t, bool *what)
 {
-    pthread_mutex_lock(&t->lock);
+    AUTO_LOCK(&t->lock);
     *what = true;
     pthread_cond_signal(&t->cond);
-    pthread_mutex_unlock(&t->lock);
 }
 
 /* The first of those that gather. */

@@ -31,8 +31,7 @@ struct trail *trail_new(const struct trail_config *c)
 
 void trail_free(struct trail **tp)
 {
-    struct trail *t = *tp;
-    *tp = NULL;
+    struct trail *t = PTR_TAKE(*tp);
     if (!t)
         return;
     search_query_close(&t->first);
@@ -60,11 +59,6 @@ void trail_account(struct trail *t, uint64_t account, struct slice address)
 bool trail_has_more(const struct trail *t)
 {
     return t->more;
-}
-
-static bool is_mail(const struct note_view *v)
-{
-    return v->kind == NOTE_MAIL || v->kind == NOTE_MORE;
 }
 
 /* ---- answers ---- */
@@ -289,7 +283,8 @@ static void step_follow(struct trail *t, struct search_query *q, const struct tr
 {
     id_ask(t, q, note_field_find(&s->note, NOTE_ID));
     id_ask(t, q, note_field_find(&s->note, NOTE_NOTICED));
-    if (is_mail(&s->note) || s->note.kind == NOTE_SAVED || s->note.kind == NOTE_IMPORTED)
+    if (s->note.kind == NOTE_MAIL || s->note.kind == NOTE_MORE || s->note.kind == NOTE_SAVED ||
+        s->note.kind == NOTE_IMPORTED)
         mail_places(t, s);
 }
 

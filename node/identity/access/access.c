@@ -372,8 +372,7 @@ static void args_respell(struct store *store, const struct principal *p, const s
         for (size_t i = 0; i < json_array_size(value); i++)
             value_respell(store, &v, p, json_array_get(value, i));
     }
-    if (v)
-        store_view_close(&v);
+    store_view_close(&v);
 }
 
 int access_check(struct store *store, struct principal *p, const struct admin_request *request, struct err_detail *e)

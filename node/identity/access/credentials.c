@@ -1,7 +1,6 @@
 #include "node/identity/access/credentials.h"
 
 #include "node/identity/access/role_grant.h"
-#include "node/identity/access/token_record.h"
 #include "node/identity/auth/admission.h"
 #include "node/identity/directory/address_tenure.h"
 #include "store/safe_defaults.h"

@@ -1,8 +1,8 @@
 #include "node/identity/access/link_record.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/hash.h"
-#include "base/mem.h"
 #include "node/identity/access/credentials.h"
 #include "node/identity/auth/routed_secret.h"
 #include "store/attribute_value.h"
@@ -23,7 +23,7 @@ const char *link_kind_name(enum link_kind kind)
 static struct body_hash link_hash(struct store_view *v, struct slice secret, const struct store_account *account,
                                   uint64_t maker, const struct body_hash *token)
 {
-    struct buf all = {0};
+    AUTO_SECRET all = {};
     buf_put_bytes(&all, account ? account->password : SLICE_LITERAL(""));
     buf_put_bytes(&all, account ? role_stored(v, account->id) : SLICE_LITERAL(""));
     buf_put_bytes(&all, secret);
@@ -33,9 +33,7 @@ static struct body_hash link_hash(struct store_view *v, struct slice secret, con
     }
     if (token)
         buf_append(&all, token->b, sizeof token->b);
-    struct body_hash hash = body_hash_of(buf_slice(&all));
-    buf_wipe(&all);
-    return hash;
+    return body_hash_of(buf_slice(&all));
 }
 
 void link_generate(struct store_view *v, const struct link_request *r, char secret_r[LINK_SECRET_SIZE],
@@ -83,10 +81,9 @@ void links_made_end_propose(struct arena *a, Merlion__AttributesSet *set, uint64
 
 static bool secret_parse(struct slice secret, uint64_t *account_r)
 {
-    struct buf raw = {0};
+    AUTO_SECRET raw = {};
     bool valid = secret.n == LINK_SECRET_SIZE - 1 && base64url_decode(secret, RAW_SIZE, &raw) == 0;
     *account_r = read_u64(&(struct reader){.in = buf_slice(&raw)});
-    buf_wipe(&raw);
     return valid;
 }
 

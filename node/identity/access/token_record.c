@@ -1,7 +1,7 @@
 #include "node/identity/access/token_record.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
-#include "base/mem.h"
 #include "node/identity/access/principal.h"
 
 #include <openssl/crypto.h>
@@ -34,12 +34,10 @@ struct slice token_key(struct slice name, char key_r[TOKEN_KEY_SIZE])
 struct slice token_key_of_text(struct slice text, char key_r[TOKEN_KEY_SIZE])
 {
     struct slice prefix = SLICE_LITERAL(TOKEN_TEXT_PREFIX);
-    struct buf raw = {0};
+    AUTO_SECRET raw = {};
     bool valid = text.n < TOKEN_TEXT_SIZE && slice_eq(slice_first(text, prefix.n), prefix) &&
                  base64url_decode(slice_from(text, prefix.n), SECRET_BYTES + TOKEN_NAME_MAX, &raw) == 0;
-    struct slice key = token_key(valid ? slice_from(buf_slice(&raw), SECRET_BYTES) : SLICE_LITERAL(""), key_r);
-    buf_wipe(&raw);
-    return key;
+    return token_key(valid ? slice_from(buf_slice(&raw), SECRET_BYTES) : SLICE_LITERAL(""), key_r);
 }
 
 bool token_record_matches(const struct token_record *t, struct slice text)

@@ -1,11 +1,9 @@
 #include "node/identity/auth/activity_table.h"
 
+#include "base/auto.h"
 #include "base/list.h"
-#include "base/mem.h"
 #include "base/probe_account.h"
 #include "base/task.h"
-
-#include <pthread.h>
 
 enum { BUCKETS = 32768, ROUTINE_BYTES = 1024 * 1024 };
 
@@ -99,7 +97,7 @@ static void put(struct activity_table *t, const struct activity_pending *p, uint
 {
     bool routine = held_at && is_routine(p);
     size_t room = routine ? t->max / 2 : t->max - (held_at ? t->max / 8 : 0);
-    pthread_mutex_lock(&t->lock);
+    AUTO_LOCK(&t->lock);
     struct entry **slot = slot_find(t, p->account);
     struct entry *e = *slot;
     if (e) {
@@ -117,7 +115,6 @@ static void put(struct activity_table *t, const struct activity_pending *p, uint
     } else if (!routine) {
         t->dropped++;
     }
-    pthread_mutex_unlock(&t->lock);
 }
 
 void activity_table_login(struct activity_table *t, uint64_t account, const struct activity_login *login)
@@ -166,7 +163,7 @@ static struct entry *next_due(struct activity_table *t, uint32_t now)
 size_t activity_table_take(struct activity_table *t, uint32_t now, struct activity_pending *out, size_t max)
 {
     size_t n = 0;
-    pthread_mutex_lock(&t->lock);
+    AUTO_LOCK(&t->lock);
     while (n < max) {
         struct entry *e = next_due(t, now);
         if (!e)
@@ -177,14 +174,11 @@ size_t activity_table_take(struct activity_table *t, uint32_t now, struct activi
         mem_free(e);
         t->n--;
     }
-    pthread_mutex_unlock(&t->lock);
     return n;
 }
 
 uint64_t activity_table_dropped(struct activity_table *t)
 {
-    pthread_mutex_lock(&t->lock);
-    uint64_t n = t->dropped;
-    pthread_mutex_unlock(&t->lock);
-    return n;
+    AUTO_LOCK(&t->lock);
+    return t->dropped;
 }

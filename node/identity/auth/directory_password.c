@@ -4,15 +4,13 @@
  *                                                         ─► update the password history ─► cache
  *
  * A struct bind runs on the loop of the login that began it. Logins of any loop wait for it. */
+#include "base/auto.h"
 #include "base/clock.h"
-#include "base/mem.h"
 #include "node/identity/auth/internal.h"
 #include "node/identity/auth/known.h"
 #include "node/identity/auth/lockout.h"
 #include "node/identity/auth/password_history_write.h"
 #include "node/core/runtime/attribute_update.h"
-
-#include <pthread.h>
 
 enum { BUCKETS = 1024, WAIT_MS = 15000, POLL_MS = 50, RECORD_TRIES = 5 };
 
@@ -317,7 +315,7 @@ static struct bind *bind_join(struct login *l)
     struct directory_binds *all = l->services->login_counts->binds;
     struct list *bucket = &all->buckets[get_le32(l->proof.bytes) % BUCKETS];
     struct bind *b = NULL, *created = NULL;
-    pthread_mutex_lock(&all->lock);
+    AUTO_LOCK(&all->lock);
     LIST_EACH_OF(struct bind, other, bucket, link)
         if (memcmp(&other->first->proof, &l->proof, sizeof l->proof) == 0 &&
             other->first->guess.at_home == l->guess.at_home && other->first->generation == l->generation)
@@ -329,7 +327,6 @@ static struct bind *bind_join(struct login *l)
         list_append(bucket, &b->link);
     }
     list_append(&b->logins, &l->waiting);
-    pthread_mutex_unlock(&all->lock);
     return created;
 }
 

@@ -1,8 +1,8 @@
 #include "node/identity/auth/foreign.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/hash.h"
-#include "base/mem.h"
 #include "node/identity/auth/schemes.h"
 
 enum {
@@ -180,7 +180,7 @@ int foreign_take(const char *given, struct foreign_password *out, struct err_det
 {
     struct parts p;
     struct scheme_hash h;
-    struct buf bytes = {0};
+    AUTO_SECRET bytes = {};
     if (split(slice_str(given), &p, e))
         return ERR_INVALID;
     bool counted = name_is(&p, "PLAIN-TRUNC");
@@ -189,7 +189,6 @@ int foreign_take(const char *given, struct foreign_password *out, struct err_det
                        : parse(&p, SALT_MIN, &bytes, &h, e);
     if (r == 0)
         r = out->plain ? plain_take(buf_slice(&bytes), counted, out, e) : hash_take(&h, out, e);
-    buf_wipe(&bytes);
     return r;
 }
 

@@ -1,11 +1,9 @@
 #include "node/identity/auth/hashing.h"
 
+#include "base/auto.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/spin_guard.h"
 #include "node/core/runtime/metrics.h"
-
-#include <pthread.h>
 
 struct hashing {
     struct compute *threads;
@@ -31,20 +29,13 @@ struct hashing *hashing_new(unsigned threads, unsigned waiting_max, struct metri
     return h;
 }
 
-static struct hashing_job *job_of(struct list *item)
-{
-    return container_of(item, struct hashing_job, item);
-}
-
 /* Behind all that the same address or account has here; else with the others of the present turn. */
 static uint64_t turn_of(const struct hashing *h, const struct hashing_job *j)
 {
     uint64_t turn = h->turn;
-    LIST_EACH(it, tmp, &h->jobs) {
-        const struct hashing_job *other = job_of(it);
+    LIST_EACH_OF(const struct hashing_job, other, &h->jobs, item)
         if ((other->client == j->client || other->account == j->account) && other->turn >= turn)
             turn = other->turn + 1;
-    }
     return turn;
 }
 
@@ -52,11 +43,9 @@ static uint64_t turn_of(const struct hashing *h, const struct hashing_job *j)
 static struct hashing_job *waiting_find(const struct hashing *h, bool last)
 {
     struct hashing_job *best = NULL;
-    LIST_EACH(it, tmp, &h->jobs) {
-        struct hashing_job *j = job_of(it);
+    LIST_EACH_OF(struct hashing_job, j, &h->jobs, item)
         if (!j->running && (!best || (last ? j->turn >= best->turn : j->turn < best->turn)))
             best = j;
-    }
     return best;
 }
 
@@ -88,11 +77,10 @@ static void work(struct compute_job *job)
     spin_guard_exempt(); /* the stored hash sets the cost */
     j->work(job);
     counter_add(h->hashed, 1);
-    pthread_mutex_lock(&h->lock);
+    AUTO_LOCK(&h->lock);
     list_remove(&j->item);
     h->running--;
     begin(h);
-    pthread_mutex_unlock(&h->lock);
 }
 
 void hashing_submit(struct hashing *h, struct hashing_job *j)
@@ -107,7 +95,7 @@ void hashing_submit(struct hashing *h, struct hashing_job *j)
     j->running = false;
     j->work = j->job.work;
     j->job.work = work;
-    pthread_mutex_lock(&h->lock);
+    AUTO_LOCK(&h->lock);
     j->turn = turn_of(h, j);
     list_append(&h->jobs, &j->item);
     h->waiting++;
@@ -116,7 +104,6 @@ void hashing_submit(struct hashing *h, struct hashing_job *j)
         refuse(h, waiting_find(h, true), ERR_BUSY);
         counter_add(h->refused, 1);
     }
-    pthread_mutex_unlock(&h->lock);
 }
 
 void hashing_free(struct hashing **hp)

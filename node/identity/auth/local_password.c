@@ -5,6 +5,7 @@
 #include "node/identity/auth/known.h"
 #include "node/identity/auth/password.h"
 #include "node/core/runtime/proposal.h"
+#include "store/command_of.h"
 
 /* ---- a hash that was made with less than is asked for now is made anew ---- */
 
@@ -48,13 +49,11 @@ static void rehash_done(struct task *t)
         rehash_end(h); /* at the next login, then */
         return;
     }
-    Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__UserSet op = MERLION__USER_SET__INIT;
     op.address = h->address;
     op.password = h->hash;
     op.password_was = h->was;
-    command.op_case = MERLION__COMMAND__OP_USER_SET;
-    command.user_set = &op;
+    Merlion__Command command = COMMAND_OF(USER_SET, user_set, &op);
     proposal_send(&h->proposal, h->services->replication, h->hashing.job.home, &command, 0, rehash_proposed);
 }
 

@@ -2,7 +2,6 @@
 
 #include "base/base64.h"
 #include "base/buf.h"
-#include "base/err.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "node/identity/auth/foreign.h"

@@ -1,6 +1,7 @@
 /* Updates of the password history, on the thread of the check's home queue. */
 #include "node/identity/auth/password_history_write.h"
 
+#include "base/auto.h"
 #include "node/identity/auth/password.h"
 #include "node/identity/auth/password_history.h"
 #include "node/core/cluster/sealed.h"
@@ -10,24 +11,20 @@ enum { ROUNDS_MAX = 5 };
 /* A history that cannot be decrypted, as after a restore without keys, starts again. */
 static struct password_history history_open(const struct services *s, struct slice stored)
 {
-    struct buf text = {0};
+    AUTO_SECRET text = {};
     if (stored.n > sizeof(uint32_t))
         (void)secret_open(s->replication, PASSWORD_HISTORY_ATTRIBUTE, slice_from(stored, sizeof(uint32_t)), &text);
-    struct password_history h = password_history_read(password_history_generation(stored), buf_slice(&text));
-    buf_wipe(&text);
-    return h;
+    return password_history_read(password_history_generation(stored), buf_slice(&text));
 }
 
 static Merlion__AttributesSet *history_store(struct attribute_update *u, const struct password_history *h)
 {
-    struct buf text = {0};
+    AUTO_SECRET text = {};
     AUTO_BUF value = {};
     password_history_write(h, &text);
     buf_put_u32(&value, h->generation);
     secret_seal(u->services->replication, PASSWORD_HISTORY_ATTRIBUTE, buf_slice(&text), &value);
-    Merlion__AttributesSet *set = attribute_update_write(u, buf_slice(&value));
-    buf_wipe(&text);
-    return set;
+    return attribute_update_write(u, buf_slice(&value));
 }
 
 /* ERR_CONFLICT: the directory's answer may be older than the history, and says nothing about it. */

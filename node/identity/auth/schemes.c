@@ -5,9 +5,9 @@
 
 #include "node/identity/auth/schemes.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/hash.h"
-#include "base/mem.h"
 #include "base/split.h"
 #include "base/utf8.h"
 #include "node/identity/auth/password.h"
@@ -132,15 +132,12 @@ static int crypt_check(const struct scheme_hash *h, struct err_detail *e)
 
 static bool crypt_verify(const struct scheme_hash *h, struct slice password, struct slice)
 {
-    struct crypt_data *data = mem_zalloc(sizeof *data);
-    char *text = mem_strndup(password), *setting = mem_strndup(h->value);
+    AUTO_FREE struct crypt_data *data = mem_zalloc(sizeof *data);
+    AUTO_FREE char *text = mem_strndup(password), *setting = mem_strndup(h->value);
     const char *made = crypt_r(text, setting, data);
     bool right = made && strlen(made) == h->value.n && CRYPTO_memcmp(made, setting, h->value.n) == 0;
     mem_wipe(text, password.n);
-    mem_free(text);
-    mem_free(setting);
     mem_wipe(data, sizeof *data);
-    mem_free(data);
     return right;
 }
 
@@ -181,7 +178,7 @@ static bool md4_verify(const struct scheme_hash *h, struct slice password, struc
 
 static bool ntlm_matches(const struct scheme_hash *h, struct slice password, bool utf8)
 {
-    struct buf wide = {0};
+    AUTO_SECRET wide = {};
     buf_reserve(&wide, 2 * password.n);
     for (size_t i = 0; i < password.n;) {
         int32_t code = password.p[i];
@@ -190,9 +187,7 @@ static bool ntlm_matches(const struct scheme_hash *h, struct slice password, boo
             buf_put_u16(&wide, (uint16_t)(0xd800 + ((code - 0x10000) >> 10)));
         buf_put_u16(&wide, (uint16_t)(code > 0xffff ? 0xdc00 + (code & 0x3ff) : code));
     }
-    bool right = md4_verify(h, buf_slice(&wide), (struct slice){0});
-    buf_wipe(&wide);
-    return right;
+    return md4_verify(h, buf_slice(&wide), (struct slice){0});
 }
 
 /* MD4 of the password in UTF-16LE. Windows and Samba convert characters; some programs widen each byte. */

@@ -92,9 +92,8 @@ static void history_change_add(struct operation *op, struct store_view *v, Merli
 static bool link_is_void(struct store_view *v, uint64_t id)
 {
     struct store_account account;
-    struct slice link;
     return store_account_get(v, id, &account) == 0 && !account_logs_in(account.state) &&
-           store_attribute_get(v, owner_account(id), SLICE_LITERAL(LINK_ATTRIBUTE), &link) == 0;
+           attribute_value(v, owner_account(id), LINK_ATTRIBUTE).n > 0;
 }
 
 static void list_write(struct operation *op, struct store_view *v, struct slice list)

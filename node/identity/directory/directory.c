@@ -26,9 +26,7 @@ static void spelling_unify(struct store_view *v, char *name, size_t size)
     char text[ADDRESS_TEXT_MAX];
     AUTO_ARENA a = {};
     address_to_store(v, slice_str(name), text); /* first: in NFD, the capital of an accented letter is ASCII */
-    for (char *c = text; *c; c++)
-        if (*c >= 'A' && *c <= 'Z')
-            *c = (char)(*c | 0x20);
+    slice_lower(text, slice_str(text));
     struct slice primary = store_address_primary(v, &a, slice_str(text));
     if (primary.n < size && !slice_eq(primary, slice_str(name)))
         snprintf(name, size, "%.*s", (int)primary.n, (const char *)primary.p);

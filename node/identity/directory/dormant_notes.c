@@ -50,7 +50,7 @@ static void argument_append(struct buf *out, struct slice word)
 
 static json_t *command_line(const struct dormant_reference *r, struct slice owner)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
     struct slice detail = slice_trim(r->detail);
     if (r->place->storage == PLACE_SENDER_ENTRY)
         detail = slice_first(detail, slice_find(detail, ' ')); /* the action, without the comment */
@@ -65,9 +65,7 @@ static json_t *command_line(const struct dormant_reference *r, struct slice owne
         else if (*p != '?')
             buf_append_byte(&line, (uint8_t)*p);
     }
-    json_t *text = json_stringn((const char *)buf_slice(&line).p, buf_len(&line));
-    buf_close(&line);
-    return text;
+    return json_stringn((const char *)buf_slice(&line).p, buf_len(&line));
 }
 
 /* False: the owner is gone, or its value has been replaced since. */
@@ -91,7 +89,7 @@ void dormant_notes_add(struct store_view *v, struct slice address, dormant_filte
     struct slice owner;
     if (!store_dormant_get(v, address, clock_wall_ms(), &d) || d.state != DORMANT_WAITING)
         return;
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     size_t n = 0;
     while (dormant_reference_next(&a, &d.references, store_domain_primary(v, address_domain(address)), &r)) {
         if (!owner_find(v, &a, &r, &owner) || !filter(v, arg, owner))
@@ -106,7 +104,6 @@ void dormant_notes_add(struct store_view *v, struct slice address, dormant_filte
     }
     if (n > SHOWN_MAX)
         json_array_append_new(notes, json_sprintf("%zu more references are not shown.", n - SHOWN_MAX));
-    arena_close(&a);
 }
 
 bool dormant_returns_with(struct store_view *v, struct slice address, const char *const *targets, size_t n)

@@ -9,6 +9,7 @@
 #include "replication/replication.h"
 #include "store/address.h"
 #include "store/attribute_value.h"
+#include "store/command_of.h"
 #include "store/domains.h"
 #include "store/removal.h"
 
@@ -70,11 +71,10 @@ struct names {
     unsigned n;
 };
 
-static bool name_add(void *arg, struct slice name, struct slice value)
+static bool name_add(void *arg, struct slice, struct slice value)
 {
     struct names *names = arg;
     struct address_change c;
-    (void)name;
     if (!address_change_read(value, &c) || c.kind == ADDRESS_RETURNED)
         return true;
     buf_append_str(&names->text, names->n ? ", " : "");
@@ -95,10 +95,8 @@ struct slice address_changes_pending(struct store_view *v, struct arena *a, uint
 
 static int row_send(struct frame *job, uint64_t cluster, struct slice value)
 {
-    struct pair_call call = {.cluster = cluster, .method = ADDRESS_CHANGE_METHOD, .request = value};
-    const int rc = pair_job_call(job, &call);
-    buf_close(&call.reply);
-    return rc;
+    AUTO(pair_call) call = {.cluster = cluster, .method = ADDRESS_CHANGE_METHOD, .request = value};
+    return pair_job_call(job, &call);
 }
 
 /* Sends the row unless the pairing is revoked, and removes it. Closes the view. */
@@ -106,7 +104,7 @@ static int row_pass(struct frame *job, struct store_view *v, const struct addres
 {
     char name[NAME_SIZE];
     Merlion__Command command;
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct address_change change;
     const struct slice value = arena_copy(&arena, row->value), lags = arena_copy(&arena, lags_get(v, row->cluster));
     const bool is_paired = pair_peer_get(v, row->cluster, &(struct pair_peer){0}) == 0;
@@ -129,7 +127,6 @@ static int row_pass(struct frame *job, struct store_view *v, const struct addres
     }
     if (rc == 0)
         rc = frame_commit(job, &command, NULL, NULL);
-    arena_close(&arena);
     return rc;
 }
 
@@ -188,11 +185,10 @@ static int commit(struct follow *f, const Merlion__Command *command)
 static int owner_follow(struct follow *f, struct attribute_owner owner)
 {
     Merlion__Command command;
-    struct buf value = {0};
+    AUTO_BUF value = {};
     address_change_write(&value, &f->change);
     attributes_command_add(&f->arena, attributes_command(&f->arena, &command), owner,
                            SLICE_LITERAL(ADDRESS_CHANGE_APPLY), buf_slice(&value));
-    buf_close(&value);
     return commit(f, &command);
 }
 
@@ -205,9 +201,7 @@ static int referrer_follow(struct follow *f, const json_t *referrer)
     if (strcmp(kind, "catch-all") == 0)
         return owner_follow(f, owner_domain(name));
     Merlion__ForwardRetarget forward = MERLION__FORWARD_RETARGET__INIT;
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    command.op_case = MERLION__COMMAND__OP_FORWARD_RETARGET;
-    command.forward_retarget = &forward;
+    Merlion__Command command = COMMAND_OF(FORWARD_RETARGET, forward_retarget, &forward);
     forward.account = json_get_u64(referrer, "id");
     forward.from = arena_str(&f->arena, f->change.address);
     forward.to = arena_str(&f->arena, f->change.new_address);
@@ -261,8 +255,7 @@ static int spelling_follow(struct follow *f)
     rc = is_rename ? pair_job_work(r->job, 1, referrers_search, f) : 0;
     for (size_t i = 0; rc == 0 && i < json_array_size(f->referrers); i++)
         rc = referrer_follow(f, json_array_get(f->referrers, i));
-    json_decref(f->referrers);
-    f->referrers = NULL;
+    json_decref(PTR_TAKE(f->referrers));
     return rc ? rc : owner_follow(f, owner_cluster());
 }
 
@@ -283,11 +276,10 @@ int address_change_serve(struct pair_request *r)
     }
     for (struct slice domain = address_domain(given.address); rc == 0 && domain.n > 0;
          domain = slice_word(&given.domain_aliases)) {
-        struct buf spelling = {0};
+        AUTO_BUF spelling = {};
         buf_printf(&spelling, "%.*s@%.*s", (int)local.n, local.p, (int)domain.n, domain.p);
         if (store_address_form(&f.arena, arena_copy(&f.arena, buf_slice(&spelling)), &f.change.address))
             rc = spelling_follow(&f);
-        buf_close(&spelling);
     }
     arena_close(&f.arena);
     return rc;

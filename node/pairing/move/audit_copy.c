@@ -6,6 +6,8 @@
 #include "node/identity/directory/domain_tenure.h"
 #include "node/pairing/routes.h"
 #include "store/audit.h"
+#include "store/binary.h"
+#include "store/command_of.h"
 #include "store/ownership.h"
 
 enum { STEP_RECORDS = 5000, REQUEST_BYTES = 256 * 1024 };
@@ -67,12 +69,11 @@ int move_audit_send(struct pair_sender *sender, uint64_t *next, struct err_detai
 {
     for (;;) {
         struct audit_batch b = {.sender = sender, .next = *next};
-        struct buf reply = {0};
+        AUTO_BUF reply = {};
         int rc = pair_job_read(sender->job, batch_fill, &b);
         if (rc == 0 && b.count > 0)
             rc = pair_sender_call(sender, MOVE_METHOD_AUDIT, buf_slice(&b.request), &reply, e);
         buf_close(&b.request);
-        buf_close(&reply);
         *next = rc ? *next : b.next;
         if (rc || b.next >= b.head.next)
             return rc;
@@ -103,9 +104,8 @@ static ProtobufCBinaryData text_read(struct reader *in, struct arena *a, size_t 
 static Merlion__AuditEvent *event_read(struct reader *in, struct arena *a, const char *cluster)
 {
     enum { PLACE_MAX = 400, CLIENT_SIZE = 3 * PLACE_MAX };
-    Merlion__AuditEvent *e = arena_alloc(a, sizeof *e);
+    Merlion__AuditEvent *e = PROTO_NEW(a, AuditEvent, audit_event);
     char *client = arena_alloc(a, CLIENT_SIZE);
-    merlion__audit_event__init(e);
     e->id = read_u64(in);
     e->time_ms = (int64_t)read_u64(in);
     const char *node = (const char *)text_read(in, a, PLACE_MAX).data;
@@ -143,20 +143,16 @@ static int events_read(struct pair_request *r, struct store_view *v, struct aren
 
 int move_audit_receive(struct pair_request *r)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct store_view *v;
     Merlion__AuditEvent *events[AUDIT_APPEND_MAX];
     Merlion__AuditAppend op = MERLION__AUDIT_APPEND__INIT;
-    Merlion__Command command = MERLION__COMMAND__INIT;
     op.events = events;
-    command.op_case = MERLION__COMMAND__OP_AUDIT_APPEND;
-    command.audit_append = &op;
+    Merlion__Command command = COMMAND_OF(AUDIT_APPEND, audit_append, &op);
     int rc = frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     rc = events_read(r, v, &arena, &op);
     store_view_close(&v);
-    rc = rc ? rc : frame_commit(r->job, &command, NULL, &r->why);
-    arena_close(&arena);
-    return rc;
+    return rc ? rc : frame_commit(r->job, &command, NULL, &r->why);
 }

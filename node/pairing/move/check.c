@@ -100,17 +100,14 @@ static int offer_make(void *arg, struct store_view *v)
 
 static int target_ask(struct check *k, struct err_detail *e)
 {
-    struct buf request = {0};
+    AUTO_BUF request = {};
     json_append(&request, k->offer, JSON_COMPACT);
-    struct pair_call call = {
-        .cluster = k->cluster, .method = MOVE_METHOD_CHECK, .request = buf_slice(&request), .timeout_ms = CHECK_MS};
+    AUTO(pair_call)
+    call = {.cluster = k->cluster, .method = MOVE_METHOD_CHECK, .request = buf_slice(&request), .timeout_ms = CHECK_MS};
     int rc = pair_job_call(k->job, &call);
-    json_t *found = rc ? NULL : json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
+    json_auto_t *found = rc ? NULL : json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
     if (rc == 0 && json_array_extend(k->findings, found))
         rc = ERR_PROTOCOL;
-    json_decref(found);
-    buf_close(&request);
-    buf_close(&call.reply);
     return rc ? err_set(e, rc, "cannot check the target: %s", call.why.text[0] ? call.why.text : err_text(rc)) : 0;
 }
 
@@ -270,7 +267,7 @@ static int members_ask(struct check *k)
 
 int move_check_receive(struct pair_request *r)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct check k = {r->job, r->arg, r->cluster, .findings = json_array()};
     k.offer = json_loadb((const char *)r->payload.p, r->payload.n, 0, NULL);
     int rc = store_domain_form(&arena, slice_str(json_get_text(k.offer, "domain")), &k.domain) ? 0 : ERR_PROTOCOL;
@@ -280,6 +277,5 @@ int move_check_receive(struct pair_request *r)
     json_append(&r->reply, k.findings, JSON_COMPACT);
     json_decref(k.offer);
     json_decref(k.findings);
-    arena_close(&arena);
     return rc;
 }

@@ -2,6 +2,7 @@
 #include "node/pairing/move/check.h"
 #include "node/pairing/move/copy.h"
 #include "node/pairing/move/secrets.h"
+#include "store/command_of.h"
 #include "store/ownership.h"
 
 struct receiving {
@@ -89,9 +90,7 @@ static int page_commit(struct receiving *x)
 {
     struct pair_request *r = x->request;
     const Merlion__Result *result;
-    Merlion__Command command = MERLION__COMMAND__INIT;
-    command.op_case = MERLION__COMMAND__OP_MIRROR_PAGE;
-    command.mirror_page = &x->op;
+    Merlion__Command command = COMMAND_OF(MIRROR_PAGE, mirror_page, &x->op);
     x->op.page = (ProtobufCBinaryData){buf_len(&x->sealed), (uint8_t *)buf_slice(&x->sealed).p};
     do {
         const int rc = frame_commit(r->job, &command, &result, &r->why);

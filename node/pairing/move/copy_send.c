@@ -19,12 +19,11 @@ static void mirror_drop(struct move_copy *c)
 static void request_make(void *arg)
 {
     struct move_copy *c = arg;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     c->step = store_view_open(c->sender.job->services->store, &v);
     if (c->step)
         return;
     c->step = mirror_source_next(c->mirror, v, &c->request);
-    store_view_close(&v);
 }
 
 struct exchange {

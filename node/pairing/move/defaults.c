@@ -5,7 +5,6 @@
 #include "base/utf8.h"
 #include "node/core/cluster/srs_setting.h"
 #include "node/pairing/move/finding.h"
-#include "node/pairing/move/record.h"
 #include "node/core/settings/pools.h"
 #include "store/attributes.h"
 #include "store/domains.h"
@@ -22,9 +21,8 @@ static void inbox_prefix_part(struct store_view *v, struct slice domain, struct 
     buf_append_str(out, applies ? "yes" : "no");
 }
 
-static void srs_part(struct store_view *v, struct slice domain, struct slice value, struct buf *out)
+static void srs_part(struct store_view *, struct slice, struct slice value, struct buf *out)
 {
-    (void)v, (void)domain;
     buf_append_slice(out, srs_setting_word(value));
 }
 
@@ -97,19 +95,17 @@ json_t *move_defaults(struct store_view *v, struct slice domain)
     json_t *values = json_object();
     for (enum setting_id id = 0; id < SETTING_COUNT; id++) {
         const struct cluster_default *d = &defaults[id];
-        struct buf part = {0};
+        AUTO_BUF part = {};
         if (d->part)
             d->part(v, domain, setting_value(v, id), &part);
         if (d->effect)
             value_add(values, slice_str(d->name), d->part ? buf_slice(&part) : setting_value(v, id));
-        buf_close(&part);
     }
     for (size_t i = SETTING_COUNT; i < DEFAULTS; i++)
         store_attribute_each(v, owner_cluster(), slice_str(defaults[i].name), NONE, value_add, values);
-    struct routes *routes = pools_load(v);
+    AUTO_ROUTES routes = pools_load(v);
     if (routes)
         json_object_set_new(values, "pools", pools_of_domain(v, routes, domain));
-    routes_free(&routes);
     return values;
 }
 
@@ -167,18 +163,13 @@ static void tls_compare(const char *name, const struct slice texts[2], json_t *f
     routes_free(&target.routes);
 }
 
-static uint64_t number_of(struct slice text)
-{
-    uint64_t n;
-    return slice_u64(text, UINT64_MAX, &n) == 0 ? n : 0;
-}
-
 static bool is_loss(const struct cluster_default *d, struct slice source, struct slice target)
 {
+    const uint64_t theirs = slice_u64_or(target, UINT64_MAX, 0), ours = slice_u64_or(source, UINT64_MAX, 0);
     if (d->worse == IF_LESS)
-        return number_of(target) < number_of(source);
+        return theirs < ours;
     if (d->worse == IF_TIGHTER)
-        return number_of(target) > 0 && (number_of(source) == 0 || number_of(target) < number_of(source));
+        return theirs > 0 && (ours == 0 || theirs < ours);
     if (d->worse == IF_NOT_DEFAULT)
         return !slice_eq(target, setting_default((enum setting_id)(d - defaults)));
     return d->worse == IF_DIFFERENT;
@@ -201,7 +192,7 @@ static void default_compare(const char *name, const json_t *source, const json_t
     enum { SHOWN_MAX = 190 }; /* so that a finding has room for both values */
     const struct cluster_default *d = default_find(name, source);
     const struct slice values[] = {slice_str(json_get_text(source, name)), slice_str(json_get_text(target, name))};
-    struct buf change = {0};
+    AUTO_BUF change = {};
     if (!d || slice_eq(values[0], values[1]))
         return;
     for (size_t side = 0; side < 2; side++) {
@@ -211,7 +202,6 @@ static void default_compare(const char *name, const json_t *source, const json_t
     }
     const char *severity = is_loss(d, values[0], values[1]) ? FINDING_LOSS : FINDING_NOTE;
     finding_add(findings, (struct finding_type){"default", severity, d->effect}, slice_str(name), buf_slice(&change));
-    buf_close(&change);
     if (d->worse == IF_LESS_TLS)
         tls_compare(name, values, findings);
 }
@@ -221,20 +211,19 @@ static void pools_compare(struct store_view *v, json_t *used, json_t *findings)
 {
     static const struct finding_type missing = {
         "default", FINDING_LOSS, "the target has no pool of this name, so the outbound mail of its senders will wait"};
-    struct routes *routes = pools_load(v);
+    AUTO_ROUTES routes = pools_load(v);
     JSON_EACH_MEMBER(name, unused, used)
         if (!routes || !route_pool_exists(routes, slice_str(name)))
             finding_add(findings, missing, slice_str(setting_name(SETTING_QUEUE_POOLS)), slice_str(name));
-    routes_free(&routes);
 }
 
 void move_defaults_compare(struct store_view *v, struct slice domain, json_t *source, json_t *findings)
 {
-    const char *name;
-    json_t *value, *target = move_defaults(v, domain);
-    json_object_foreach(target, name, value) default_compare(name, source, target, findings);
-    json_object_foreach(source, name, value) if (!json_object_get(target, name))
+    json_auto_t *target = move_defaults(v, domain);
+    JSON_EACH_MEMBER(name, value, target)
         default_compare(name, source, target, findings);
+    JSON_EACH_MEMBER(name, value, source)
+        if (!json_object_get(target, name))
+            default_compare(name, source, target, findings);
     pools_compare(v, json_object_get(source, "pools"), findings);
-    json_decref(target);
 }

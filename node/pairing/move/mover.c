@@ -81,7 +81,7 @@ static int record_read(struct mover *m)
 
 static int record_write(struct mover *m, int64_t ended_ms)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     Merlion__Command command = MERLION__COMMAND__INIT;
     json_t *after = json_copy(m->record), *error = json_string(m->trouble.error.text);
     json_object_set_new(after, "phase", json_string(m->phase));
@@ -95,7 +95,6 @@ static int record_write(struct mover *m, int64_t ended_ms)
     const int rc = json_equal(m->record, after) ? 0 : frame_commit(m->job, &command, NULL, NULL);
     m->reported_ms = clock_steady_ms();
     json_decref(after);
-    arena_close(&arena);
     return rc;
 }
 
@@ -169,12 +168,11 @@ static int round_finish(struct mover *m)
 /* Days may have passed since the command checked. */
 static int check_again(struct mover *m)
 {
-    json_t *result = json_object();
+    json_auto_t *result = json_object();
     int rc = move_check(m->job, m->config, m->move.target_id, m->domain, result, &m->why);
     if (rc == 0)
         rc = move_findings_judge(json_object_get(result, "findings"), json_get_bool(m->record, "accept_losses"),
                                  &m->why);
-    json_decref(result);
     return rc;
 }
 
@@ -238,16 +236,13 @@ static int copy(struct mover *m)
 
 static int blockers_check(struct mover *m)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int rc = store_view_open(m->services->store, &v);
     if (rc)
         return rc;
-    json_t *findings = json_array();
+    json_auto_t *findings = json_array();
     preflight_blockers(v, m->domain, findings);
-    store_view_close(&v);
-    rc = move_findings_judge(findings, true, &m->why);
-    json_decref(findings);
-    return rc;
+    return move_findings_judge(findings, true, &m->why);
 }
 
 static int compare(struct mover *m)

@@ -45,9 +45,9 @@ void finding_add(json_t *findings, struct finding_type type, struct slice subjec
 
 const json_t *preflight_find(const json_t *findings, const char *severity)
 {
-    for (size_t i = 0; i < json_array_size(findings); i++)
-        if (json_member_is(json_array_get(findings, i), "severity", severity))
-            return json_array_get(findings, i);
+    JSON_EACH(f, findings)
+        if (json_member_is(f, "severity", severity))
+            return f;
     return NULL;
 }
 
@@ -63,12 +63,11 @@ static void blocker_add(json_t *findings, const char *kind, struct slice subject
 
 void preflight_blockers(struct store_view *v, struct slice domain, json_t *findings)
 {
-    struct slice job;
     struct store_account a;
     struct store_domain_rename rename;
     if (store_domain_rename_get(v, &rename) && slice_eq(rename.to, domain))
         blocker_add(findings, "rename", domain, "the domain is being renamed: wait until that is complete");
-    if (store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(MIGRATION_JOB), &job) == 0)
+    if (attribute_value(v, owner_domain(domain), MIGRATION_JOB).n > 0)
         blocker_add(findings, "migration", domain, "a migration is running: finish or cancel it first");
     for (uint64_t id = 0; (id = store_hidden_next(v, id));)
         if (store_account_get_any(v, id, &a) == 0 && slice_eq(address_domain(a.address), domain))

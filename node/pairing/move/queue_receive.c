@@ -2,6 +2,7 @@
 #include "node/pairing/move/queue.h"
 #include "node/pairing/bodies.h"
 #include "store/attributes.h"
+#include "store/command_of.h"
 #include "store/queue_handover.h"
 
 static bool body_is_proven(const struct pair_request *r, struct pair_receipts *receipts, Merlion__Body *body)
@@ -19,14 +20,12 @@ static bool body_is_proven(const struct pair_request *r, struct pair_receipts *r
 
 static int batch_commit(struct pair_request *r, Merlion__QueueHandover *h, struct pair_receipts *receipts)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
     for (size_t i = 0; i < h->n_legs; i++)
         if (i == HANDOVER_LEGS_MAX || !body_is_proven(r, receipts, h->legs[i]->body))
             return err_set(&r->why, ERR_PROTOCOL, "a message has no valid receipt");
     h->step = MERLION__QUEUE_HANDOVER__STEP__ACCEPT;
     h->cluster = r->cluster;
-    command.op_case = MERLION__COMMAND__OP_QUEUE_HANDOVER;
-    command.queue_handover = h;
+    Merlion__Command command = COMMAND_OF(QUEUE_HANDOVER, queue_handover, h);
     int rc = frame_commit(r->job, &command, NULL, &r->why);
     if (rc == 0 && h->n_legs > 0 && !pair_receipts_hold(r, receipts))
         return err_set(&r->why, ERR_STALE, "the voters have changed: send the bodies again");
@@ -36,7 +35,7 @@ static int batch_commit(struct pair_request *r, Merlion__QueueHandover *h, struc
 int queue_handover_serve(struct pair_request *r)
 {
     char name[HANDOVER_NAME_SIZE];
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice receipt;
     struct reader in = {.in = r->payload};
     const struct slice packed = read_bytes(&in, MIRROR_REQUEST_MAX);
@@ -50,6 +49,5 @@ int queue_handover_serve(struct pair_request *r)
         return rc;
     rc = store_attribute_get(v, owner_cluster(), handover_name(HANDOVER_RECEIPT_ATTRIBUTE, r->cluster, name), &receipt);
     buf_append_slice(&r->reply, receipt);
-    store_view_close(&v);
     return rc;
 }

@@ -5,6 +5,8 @@
 #include "node/pairing/bodies.h"
 #include "node/pairing/routes.h"
 #include "node/core/trace/trace.h"
+#include "store/binary.h"
+#include "store/command_of.h"
 #include "store/queue_handover.h"
 
 #include <stdio.h>
@@ -39,8 +41,7 @@ static void batch_init(struct batch *b, const struct pass *p, Merlion__QueueHand
 
 static void leg_name(struct batch *b, uint64_t item, uint32_t leg)
 {
-    Merlion__HandoverLeg *named = b->legs[b->op.n_legs++] = arena_alloc(&b->arena, sizeof *named);
-    merlion__handover_leg__init(named);
+    Merlion__HandoverLeg *named = b->legs[b->op.n_legs++] = PROTO_NEW(&b->arena, HandoverLeg, handover_leg);
     named->item = item;
     named->leg = leg;
 }
@@ -48,10 +49,8 @@ static void leg_name(struct batch *b, uint64_t item, uint32_t leg)
 /* Fails if another node has become the leader, which may then decide otherwise. */
 static int commit(struct pass *p, struct batch *b)
 {
-    Merlion__Command command = MERLION__COMMAND__INIT;
+    Merlion__Command command = COMMAND_OF(QUEUE_HANDOVER, queue_handover, &b->op);
     command.term = p->term;
-    command.op_case = MERLION__COMMAND__OP_QUEUE_HANDOVER;
-    command.queue_handover = &b->op;
     return frame_commit(p->job, &command, NULL, &p->why);
 }
 
@@ -62,13 +61,12 @@ struct departure {
     const struct store_queue_item *item;
 };
 
-static bool departure_trace(void *arg, unsigned place, const struct store_queue_recipient *to)
+static bool departure_trace(void *arg, unsigned, const struct store_queue_recipient *to)
 {
     const struct departure *d = arg;
     struct trace *trace = d->pass->job->services->trace;
     char host[sizeof "cluster " + PAIR_NAME_SIZE];
     struct note n;
-    (void)place;
     if (!trace_wants(trace))
         return false;
     snprintf(host, sizeof host, "cluster %s", d->pass->peer.name);
@@ -126,18 +124,15 @@ static int bodies_send(struct pass *p, struct pair_sender *sender, const struct 
 static int batch_send(struct pass *p, struct batch *b)
 {
     struct pair_sender sender = {.job = p->job, .cluster = p->at.cluster};
-    struct buf request = {0};
-    struct buf reply = {0};
+    AUTO_BUF request = {};
+    AUTO_BUF reply = {};
     uint8_t *packed = arena_alloc(&b->arena, merlion__queue_handover__get_packed_size(&b->op));
     buf_put_bytes(&request, slice_make(packed, merlion__queue_handover__pack(&b->op, packed)));
     int rc = b->op.n_legs > 0 ? bodies_send(p, &sender, b, &request) : 0;
     rc = rc ? rc : pair_sender_call(&sender, QUEUE_HANDOVER_METHOD, buf_slice(&request), &reply, &p->why);
     if (rc == ERR_STALE && b->op.n_legs > 0) /* accepted, but its new voters lack the bodies */
         (void)bodies_send(p, &sender, b, &request);
-    rc = rc ? rc : receipt_follow(p, buf_slice(&reply));
-    buf_close(&request);
-    buf_close(&reply);
-    return rc;
+    return rc ? rc : receipt_follow(p, buf_slice(&reply));
 }
 
 /* Afterwards, the other cluster has none of the legs that are parked for it. */

@@ -15,14 +15,12 @@ json_t *move_record_get(struct store_view *v, const char *prefix, const char *do
 {
     char name[ATTRIBUTE_NAME_MAX];
     struct slice value;
-    if (store_attribute_get(v, owner_cluster(), name_make(prefix, domain, name), &value))
-        return NULL;
-    return json_loadb((const char *)value.p, value.n, 0, NULL);
+    (void)store_attribute_get(v, owner_cluster(), name_make(prefix, domain, name), &value);
+    return json_parse(value, 0);
 }
 
-static bool record_append(void *records, struct slice name, struct slice value)
+static bool record_append(void *records, struct slice, struct slice value)
 {
-    (void)name;
     json_array_append_new(records, json_loadb((const char *)value.p, value.n, 0, NULL));
     return true;
 }

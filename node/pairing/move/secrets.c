@@ -1,6 +1,7 @@
 /* Finds the secrets in the values of a mirror. On the link, each is CLEAR and its base64url form. */
 #include "node/pairing/move/secrets.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/json.h"
 #include "node/identity/auth/totp_state.h"
@@ -24,7 +25,7 @@ struct conversion {
 /* Returns the contents of `out`. */
 static struct slice secret_convert(struct conversion *c, const char *name, struct slice given, struct buf *out)
 {
-    struct buf plain = {0};
+    AUTO_SECRET plain = {};
     int rc = ERR_CORRUPT;
     if (given.n == 0)
         return given;
@@ -42,59 +43,52 @@ static struct slice secret_convert(struct conversion *c, const char *name, struc
         buf_append_str(out, CLEAR);
         base64url_encode(buf_slice(&plain), out);
     }
-    buf_wipe(&plain);
     return buf_slice(out);
 }
 
 static void dkim_convert(struct conversion *c, struct slice setting, struct slice value, struct buf *out)
 {
     struct dkim_keys keys;
-    char *name = mem_strndup(setting);
+    AUTO_FREE char *name = mem_strndup(setting);
     dkim_keys_read(value, &keys);
     for (unsigned i = 0; i < keys.n; i++) {
-        struct buf secret = {0};
+        AUTO_SECRET secret = {};
         keys.key[i].sealed = secret_convert(c, name, keys.key[i].sealed, &secret);
         dkim_key_write(&keys.key[i], out);
-        buf_wipe(&secret);
     }
-    mem_free(name);
 }
 
 static void totp_convert(struct conversion *c, struct slice value, struct buf *out)
 {
     struct totp_state state;
-    struct buf secret = {0};
-    struct buf pending = {0};
+    AUTO_SECRET secret = {};
+    AUTO_SECRET pending = {};
     if (totp_state_decode(value, &state))
         return;
     state.secret = secret_convert(c, ATTRIBUTE_TOTP, state.secret, &secret);
     state.pending = secret_convert(c, ATTRIBUTE_TOTP, state.pending, &pending);
     totp_state_encode(&state, out);
-    buf_wipe(&secret);
-    buf_wipe(&pending);
 }
 
 static void member_convert(struct conversion *c, json_t *config, const char *member, const char *name)
 {
-    struct buf secret = {0};
+    AUTO_SECRET secret = {};
     json_t *string = json_object_get(config, member);
     if (json_is_string(string)) {
         struct slice text = secret_convert(c, name, slice_str(json_string_value(string)), &secret);
         json_string_setn(string, (const char *)text.p, text.n);
     }
-    buf_wipe(&secret);
 }
 
 static void directory_convert(struct conversion *c, struct slice value, struct buf *out)
 {
     char name[OIDC_SEAL_NAME_MAX];
-    json_t *config = json_loadb((const char *)value.p, value.n, 0, NULL);
+    json_auto_t *config = json_loadb((const char *)value.p, value.n, 0, NULL);
     const char *issuer = json_get_string(config, "issuer");
     member_convert(c, config, "bind_password", LDAP_SEAL_NAME);
     member_convert(c, config, "client_key", LDAP_KEY_SEAL_NAME);
     member_convert(c, config, "client_secret", oidc_seal_name(issuer ? issuer : "", name));
     json_append(out, config, JSON_COMPACT);
-    json_decref(config);
 }
 
 /* A push subscription follows its expiry. Its generation is XORed with the id of the VAPID key, so it travels without that. */
@@ -102,14 +96,13 @@ static void push_convert(struct conversion *c, struct slice value, struct buf *o
 {
     struct slice text = slice_from(value, 8);
     uint64_t key_id = vapid_key_id(c->replication);
-    json_t *subscription = json_loadb((const char *)text.p, text.n, 0, NULL);
+    json_auto_t *subscription = json_loadb((const char *)text.p, text.n, 0, NULL);
     json_t *generation = json_object_get(subscription, "generation");
     if (json_integer_set(generation, (json_int_t)((uint64_t)json_integer_value(generation) ^ key_id)) == 0) {
         c->status = key_id ? 0 : ERR_UNAVAILABLE;
         buf_append(out, value.p, 8);
         json_append(out, subscription, JSON_COMPACT);
     }
-    json_decref(subscription);
 }
 
 static int value_convert(struct conversion c, struct slice key, struct slice value, struct buf *out)

@@ -24,11 +24,10 @@ struct move_service {
 static void job_run(struct frame *job, void *arg)
 {
     struct move_service *service = arg;
-    json_t *record = json_incref(service->starting);
+    json_auto_t *record = json_incref(service->starting);
     json_object_set(service->running, json_get_text(record, "domain"), record);
     mover_run(job, service->config, record);
     json_object_del(service->running, json_get_text(record, "domain"));
-    json_decref(record);
 }
 
 int move_service_run(struct background_job *job)
@@ -39,7 +38,7 @@ int move_service_run(struct background_job *job)
     int rc = store_view_open(service->services->store, &v);
     if (rc)
         return rc;
-    json_t *records = move_records(v);
+    json_auto_t *records = move_records(v);
     store_view_close(&v);
     for (size_t i = 0; i < json_array_size(records); i++) {
         service->starting = json_array_get(records, i);
@@ -54,7 +53,6 @@ int move_service_run(struct background_job *job)
     if (stuck)
         condition_add(&job->conditions, CONDITION_DOMAIN_MOVE_STUCK, "the move of %s to %s is stuck",
                       json_get_text(stuck, "domain"), json_get_text(stuck, "to"));
-    json_decref(records);
     return 0;
 }
 
@@ -86,6 +84,5 @@ void move_service_free(struct move_service **service)
         return;
     pair_receiver_free(&(*service)->receiver);
     json_decref((*service)->running);
-    mem_free(*service);
-    *service = NULL;
+    mem_free(PTR_TAKE(*service));
 }

@@ -30,13 +30,12 @@ enum side { REMOTE, STAYS, MOVES };
 
 static enum side side_of(const struct search *s, struct slice address_or_domain)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice name = address_domain(address_or_domain);
     enum side side = REMOTE;
     if (store_domain_form(&arena, name.n ? name : address_or_domain, &name) &&
         store_domain_place(s->view, name) == DOMAIN_HERE)
         side = slice_eq(store_domain_primary(s->view, name), s->domain) ? MOVES : STAYS;
-    arena_close(&arena);
     return side;
 }
 
@@ -171,9 +170,8 @@ static bool user_visit(void *arg, const struct store_account *a)
 
 /* ---- the cluster's rules ---- */
 
-static bool any_visit(void *found, struct slice name, struct slice value)
+static bool any_visit(void *found, struct slice, struct slice)
 {
-    (void)name, (void)value;
     *(bool *)found = true;
     return false;
 }
@@ -188,12 +186,11 @@ static void rule_add(json_t *findings, const char *kind, const char *severity, b
 void preflight_cluster_rules(struct store_view *v, struct slice domain, bool is_target, json_t *findings)
 {
     struct store_sieve sieve;
-    struct buf anyone = {0};
+    AUTO_BUF anyone = {};
     bool has_senders = false;
     buf_printf(&anyone, "@%.*s", (int)domain.n, (const char *)domain.p);
     if (store_journal_has(v, 0, buf_slice(&anyone)))
         rule_add(findings, "journal", FINDING_LOSS, is_target);
-    buf_close(&anyone);
     (void)store_sieve_get(v, &(struct script_owner){.kind = SCRIPT_OWNER_CLUSTER}, &sieve);
     if (sieve.before.version || sieve.after.version || (sieve.count > 0 && !is_target)) /* users can include any */
         rule_add(findings, "cluster-script", FINDING_LOSS, is_target);

@@ -25,17 +25,14 @@ static int request_write(void *arg, struct store_view *v)
 
 int move_users_check(struct frame *job, uint64_t cluster, struct slice domain, json_t *findings, struct err_detail *e)
 {
-    struct buf request = {0};
+    AUTO_BUF request = {};
     int rc = frame_sync(job);
     rc = rc ? rc : pair_job_read(job, request_write, &(struct users_check){domain, .out = &request});
-    struct pair_call call = {.cluster = cluster, .method = MOVE_METHOD_USERS, .request = buf_slice(&request)};
+    AUTO(pair_call) call = {.cluster = cluster, .method = MOVE_METHOD_USERS, .request = buf_slice(&request)};
     rc = rc ? rc : pair_job_call(job, &call);
-    json_t *found = rc ? NULL : json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
+    json_auto_t *found = rc ? NULL : json_loadb((const char *)buf_slice(&call.reply).p, buf_len(&call.reply), 0, NULL);
     if (rc == 0 && json_array_extend(findings, found))
         rc = ERR_PROTOCOL;
-    json_decref(found);
-    buf_close(&request);
-    buf_close(&call.reply);
     return rc ? err_set(e, rc, "cannot check the target's users: %s", err_text(rc)) : 0;
 }
 
@@ -48,7 +45,7 @@ static int reply_write(void *arg, struct store_view *v)
     static const struct finding_type in_use = {
         "renamed-user", FINDING_BLOCKS, "the target serves the same user under this address: remove one of the two"};
     struct users_check *k = arg;
-    json_t *findings = json_array();
+    json_auto_t *findings = json_array();
     while (k->ids.in.n >= sizeof(uint64_t)) {
         struct store_account a;
         if (store_account_get_global(v, read_u64(&k->ids), &a))
@@ -60,7 +57,6 @@ static int reply_write(void *arg, struct store_view *v)
             finding_add(findings, ownership_is_elsewhere(&o) ? in_copy : in_use, a.address, domain);
     }
     json_append(k->out, findings, JSON_COMPACT);
-    json_decref(findings);
     return 0;
 }
 

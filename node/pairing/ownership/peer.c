@@ -23,20 +23,18 @@ enum { FIELD_MAX = 255, GET_TIMEOUT_MS = 4000, ZONE_WAIT_MS = 1000 };
 int ownership_commit(struct frame *job, struct slice domain, const struct ownership_change *change,
                      struct err_detail *e)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     Merlion__Command command = MERLION__COMMAND__INIT;
     ownership_command(&arena, &command, domain, change);
-    int rc = frame_commit(job, &command, NULL, e);
-    arena_close(&arena);
-    return rc;
+    return frame_commit(job, &command, NULL, e);
 }
 
 /* A record that only one zone has (acknowledge.zones) can still be lost. It is sent as unconfirmed, so that no release
  * ends a move or purges a copy because of it. */
 static int records_reply(struct pair_request *r, bool *is_in_one_zone_r)
 {
-    struct store_view *v;
-    struct buf record = {0};
+    AUTO_VIEW v = nullptr;
+    AUTO_BUF record = {};
     struct reader in = {.in = r->payload};
     const int rc = store_view_open(r->services->store, &v);
     if (rc)
@@ -52,8 +50,6 @@ static int records_reply(struct pair_request *r, bool *is_in_one_zone_r)
         buf_put_u8(&r->reply, o.is_unconfirmed || o.version > durable);
         buf_put_bytes(&r->reply, buf_slice(&record));
     }
-    store_view_close(&v);
-    buf_close(&record);
     return in.failed || in.in.n > 0 ? err_set(&r->why, ERR_PROTOCOL, "malformed request") : 0;
 }
 
@@ -82,14 +78,13 @@ static int get_serve(struct pair_request *r)
 
 static int backup_serve(struct pair_request *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     const int rc = r->payload.n > FIELD_MAX ? ERR_PROTOCOL : frame_sync_view(r->job, &v);
     if (rc)
         return rc;
     const struct ownership o = store_ownership(v, r->payload);
     buf_put_u8(&r->reply,
                o.state == OWNERSHIP_ABSENT || (ownership_is_owner(&o) && backup_has_change(v, o.version, o.since_ms)));
-    store_view_close(&v);
     return 0;
 }
 
@@ -146,19 +141,18 @@ void ownership_methods_add(struct services *s)
 }
 
 /* Closes the request. */
-static int call_run(struct frame *job, struct pair_call *call, struct buf *request, struct err_detail *e)
+static int call_run(struct frame *job, struct pair_call *call, const struct buf *request, struct err_detail *e)
 {
     call->request = buf_slice(request);
     int rc = pair_job_call(job, call);
-    buf_close(request);
     return rc ? err_set(e, rc, "%s", call->why.text) : 0;
 }
 
 int ownership_peer_get_many(struct frame *job, uint64_t cluster, const struct slice *domains, size_t n,
                             struct ownership *records_r, struct err_detail *e)
 {
-    struct buf request = {0};
-    struct pair_call call = {.cluster = cluster, .method = METHOD_GET, .timeout_ms = GET_TIMEOUT_MS};
+    AUTO_BUF request = {};
+    AUTO(pair_call) call = {.cluster = cluster, .method = METHOD_GET, .timeout_ms = GET_TIMEOUT_MS};
     for (size_t i = 0; i < n; i++)
         buf_put_bytes(&request, domains[i]);
     int rc = call_run(job, &call, &request, e);
@@ -169,7 +163,6 @@ int ownership_peer_get_many(struct frame *job, uint64_t cluster, const struct sl
             rc = err_set(e, ERR_PROTOCOL, "malformed reply from the paired cluster");
         records_r[i].is_unconfirmed = is_unconfirmed;
     }
-    buf_close(&call.reply);
     return rc;
 }
 
@@ -181,25 +174,22 @@ int ownership_peer_get(struct frame *job, uint64_t cluster, struct slice domain,
 
 int ownership_peer_backup_check(struct frame *job, uint64_t cluster, struct slice domain)
 {
-    struct pair_call call = {
-        .cluster = cluster, .method = METHOD_BACKUP, .request = domain, .timeout_ms = GET_TIMEOUT_MS};
+    AUTO(pair_call)
+    call = {.cluster = cluster, .method = METHOD_BACKUP, .request = domain, .timeout_ms = GET_TIMEOUT_MS};
     const int rc = pair_job_call(job, &call);
     const bool has_backup = read_u8(&(struct reader){.in = buf_slice(&call.reply)});
-    buf_close(&call.reply);
     return rc || has_backup ? rc : ERR_NOTFOUND;
 }
 
 int ownership_peer_change(struct frame *job, uint64_t cluster, struct slice domain,
                           const struct ownership_change *change, struct err_detail *e)
 {
-    struct buf request = {0};
-    struct pair_call call = {.cluster = cluster, .method = METHOD_CHANGE};
+    AUTO_BUF request = {};
+    AUTO(pair_call) call = {.cluster = cluster, .method = METHOD_CHANGE};
     buf_put_bytes(&request, domain);
     buf_put_u8(&request, (uint8_t)change->action);
     buf_put_u64(&request, change->version);
     buf_put_u64(&request, change->epoch);
     buf_put_u64(&request, change->move);
-    int rc = call_run(job, &call, &request, e);
-    buf_close(&call.reply);
-    return rc;
+    return call_run(job, &call, &request, e);
 }

@@ -140,10 +140,9 @@ static void finding_add(struct round *r, struct ownership_finding *f, size_t i, 
 
 static int change_commit(struct round *r, size_t i, const struct ownership_change *change)
 {
-    struct err_detail e;
     r->has_changed = true;
     store_view_close(&r->view);
-    int status = ownership_commit(r->job, r->domains[i], change, &e);
+    int status = ownership_commit(r->job, r->domains[i], change, nullptr);
     int rc = status && status != ERR_CONFLICT && status != ERR_BUSY ? status : frame_sync(r->job);
     if (rc || (rc = view_open(r)) != 0 || status)
         return rc;

@@ -16,12 +16,8 @@ struct freeze {
 
 static bool has_ended(struct services *s, const struct freeze *f)
 {
-    struct store_view *v;
-    if (store_view_open(s->store, &v))
-        return false;
-    bool has = store_ownership(v, slice_str(f->domain)).version != f->record.version;
-    store_view_close(&v);
-    return has;
+    AUTO_VIEW v = nullptr;
+    return store_view_open(s->store, &v) == 0 && store_ownership(v, slice_str(f->domain)).version != f->record.version;
 }
 
 /* On the steady clock, and without the link: neither a wrong time nor a stuck mover prolongs a freeze. */
@@ -29,9 +25,8 @@ static void freeze_limit(struct frame *job, void *arg)
 {
     const struct freeze f = *(struct freeze *)arg;
     const struct ownership_change thaw = {.action = OWNERSHIP_THAW, .version = f.record.version};
-    struct err_detail e;
     for (unsigned ms = f.record.freeze_ms; frame_sleep(job, ms) == 0 && !has_ended(job->services, &f); ms = RETRY_MS)
-        if (ownership_commit(job, slice_str(f.domain), &thaw, &e) == 0)
+        if (ownership_commit(job, slice_str(f.domain), &thaw, nullptr) == 0)
             log_event(LOG_WARN, "domain freeze timed out", LOG_S("domain", f.domain));
 }
 
@@ -56,12 +51,11 @@ static void survey_run(struct frame *job, void *arg)
 {
     struct ownership_watch *w = arg;
     struct ownership_survey survey;
-    struct err_detail e;
     int rc = ownership_survey(job, false, &survey);
     const struct ownership_change confirm = {.action = OWNERSHIP_CONFIRM, .version = survey.unconfirmed};
     if (rc == 0)
         w->last = survey;
-    if (survey.is_agreed && !survey.lacks_pairing && ownership_commit(job, SLICE_LITERAL(""), &confirm, &e) == 0)
+    if (survey.is_agreed && !survey.lacks_pairing && ownership_commit(job, SLICE_LITERAL(""), &confirm, nullptr) == 0)
         log_event(LOG_INFO, "paired clusters have confirmed the domains");
     const bool is_urgent = rc || survey.unconfirmed || survey.lost.count || survey.doubled.count;
     w->survey_due_ms = clock_steady_ms() + (is_urgent ? RETRY_MS : SURVEY_MS);

@@ -1,9 +1,7 @@
 #include "node/transport/delivery/answers.h"
 
+#include "base/auto.h"
 #include "base/err.h"
-#include "base/mem.h"
-
-#include <pthread.h>
 
 /* Beyond that they are forgotten: an equal second mail might then be taken for a retry. */
 enum { ANSWERS_MAX = 1 << 16 };
@@ -44,28 +42,25 @@ static void add(struct answers *a, const uint8_t receipt[WRITE_RECEIPT], int64_t
 
 void answers_add(struct answers *a, const uint8_t receipt[WRITE_RECEIPT], int64_t now_ms)
 {
-    pthread_mutex_lock(&a->lock);
+    AUTO_LOCK(&a->lock);
     add(a, receipt, now_ms + ANSWER_RIPE_MS);
-    pthread_mutex_unlock(&a->lock);
 }
 
 unsigned answers_take(struct answers *a, int64_t now_ms, uint8_t out[][WRITE_RECEIPT], unsigned max)
 {
     unsigned n = 0;
-    pthread_mutex_lock(&a->lock);
+    AUTO_LOCK(&a->lock);
     while (n < max && a->n > 0 && a->at[a->first].ripe_ms <= now_ms) {
         memcpy(out[n++], a->at[a->first].receipt, WRITE_RECEIPT);
         a->first = (a->first + 1) % ANSWERS_MAX;
         a->n--;
     }
-    pthread_mutex_unlock(&a->lock);
     return n;
 }
 
 void answers_put_back(struct answers *a, uint8_t in[][WRITE_RECEIPT], unsigned n, int64_t now_ms)
 {
-    pthread_mutex_lock(&a->lock);
+    AUTO_LOCK(&a->lock);
     for (unsigned i = 0; i < n; i++)
         add(a, in[i], now_ms);
-    pthread_mutex_unlock(&a->lock);
 }

@@ -109,27 +109,23 @@ static bool is_users_own(struct store_view *v, struct slice address)
 
 void backend_recipient(struct backend *b, struct slice address, struct recipient *r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     char sender[SRS_ADDRESS_MAX];
     struct resolve_foreign elsewhere UNZEROED;
     r->kind = RECIPIENT_UNSURE; /* no view is no reason to send mail back */
     if (store_view_open(worker_of(b)->services->store, &v))
         return;
-    if (store_ownership_in_use(v) && store_unconfirmed(v)) { /* a paired cluster may know the recipient */
-        store_view_close(&v);
+    if (store_ownership_in_use(v) && store_unconfirmed(v)) /* a paired cluster may know the recipient */
         return;
-    }
     enum srs back = forward_back(worker_of(b)->services->replication, v, address, sender);
     if (back == SRS_WRONG) {
         r->kind = RECIPIENT_UNKNOWN;
-        store_view_close(&v);
         return;
     }
     if (back == SRS_GOOD)
         address = slice_str(sender);
     if (is_deferred(v, address)) {
         r->kind = RECIPIENT_SUSPENDED;
-        store_view_close(&v);
         return;
     }
     struct store_list *l = directory_list_begin(v, own_literal_strip(address), RECIPIENT_ACCOUNTS_MAX, &elsewhere);
@@ -158,7 +154,7 @@ void backend_recipient(struct backend *b, struct slice address, struct recipient
 static void list_work(struct compute_job *job)
 {
     struct list_job *j = container_of(job, struct list_job, job);
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     j->status = store_view_open(j->store, &v);
     job->more = false;
     if (j->status)
@@ -174,7 +170,6 @@ static void list_work(struct compute_job *job)
         found(&j->list, &j->elsewhere, &j->op->found);
         sender_recipient_check(v, &j->gate, own_literal_strip(slice_str(j->address)), &j->op->found);
     }
-    store_view_close(&v);
 }
 
 static void list_done(struct task *t)

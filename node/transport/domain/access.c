@@ -27,8 +27,7 @@ void access_open(struct services *s, const struct mail_access *own)
 
 void access_close(struct services *s)
 {
-    mem_free(s->access);
-    s->access = NULL;
+    mem_free(PTR_TAKE(s->access));
 }
 
 const char *access_service_name(enum mail_service service)
@@ -131,18 +130,16 @@ static int domain_open(const struct services *s, struct slice domain, struct sto
 
 int access_of_domain(const struct services *s, struct slice domain, struct mail_access *a_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int r = domain_open(s, domain, &v);
     if (r)
         return r;
-    r = access_get(s, v, a_r, NULL);
-    store_view_close(&v);
-    return r;
+    return access_get(s, v, a_r, NULL);
 }
 
 int access_sts_policy(const struct services *s, struct slice domain, struct buf *out)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice setting;
     struct err_detail e;
     int r = domain_open(s, domain, &v);
@@ -151,6 +148,5 @@ int access_sts_policy(const struct services *s, struct slice domain, struct buf 
     if (store_setting_get(v, SLICE_LITERAL("mta_sts"), &setting) || setting.n == 0 ||
         sts_policy_write(setting, out, &e))
         r = ERR_NOTFOUND;
-    store_view_close(&v);
     return r;
 }

@@ -28,8 +28,7 @@ static void check_end(struct domain_check *c)
     keys_settle(c);
     spf_settle(c);
     c->config.done(c->config.arg, &c->findings);
-    LIST_EACH(it, tmp, &c->parts) {
-        struct part *p = container_of(it, struct part, place);
+    LIST_EACH_OF(struct part, p, &c->parts, place) {
         fetch_cancel(&p->fetch);
         spf_free(&p->spf);
     }
@@ -201,10 +200,8 @@ static void hosts_ask(struct domain_check *c)
         struct part *p = part_new(c, finding_new(c, c->hosts[i].name, "A, AAAA", NULL));
         p->host = &c->hosts[i];
     }
-    LIST_EACH(it, tmp, &c->parts) {
-        struct part *p = container_of(it, struct part, place);
+    LIST_EACH_OF(struct part, p, &c->parts, place)
         part_ask(p, DNS_ADDRESSES, p->host->name, host_got);
-    }
     if (c->host_n == 0)
         records_judge(c);
 }
@@ -226,8 +223,7 @@ int domain_check_begin(const struct domain_check_config *config, struct domain_r
         return rc;
     }
     c->until_ms = clock_steady_ms() + DOMAIN_CHECK_MS;
-    uv_timer_init(&config->loop->uv, &c->tick);
-    c->tick.data = c;
+    loop_timer_init(&config->loop->uv, &c->tick, c);
     uv_timer_start(&c->tick, tick, TICK_MS, TICK_MS);
     hosts_ask(c);
     return 0;

@@ -49,12 +49,11 @@ static bool is_key_like(const struct domain_finding *f, const struct domain_find
 /* An older key need not be there any more when a newer one of its kind is. */
 void keys_settle(struct domain_check *c)
 {
-    LIST_EACH(it, tmp, &c->findings) {
-        struct domain_finding *f = container_of(it, struct domain_finding, place);
+    LIST_EACH_OF(struct domain_finding, f, &c->findings, place) {
         bool gone = f->state == FINDING_MISSING;
         if (!f->write || f->write->kind != RECORD_KEY || (!gone && f->state != FINDING_RIGHT))
             continue;
-        for (struct list *n = it->next; n != &c->findings; n = n->next) {
+        for (struct list *n = f->place.next; n != &c->findings; n = n->next) {
             const struct domain_finding *newer = container_of(n, struct domain_finding, place);
             if (!is_key_like(newer, f) || newer->state != FINDING_RIGHT)
                 continue;
@@ -69,8 +68,7 @@ void keys_settle(struct domain_check *c)
 static bool key_is_needed(const struct list *findings, const struct domain_finding *f)
 {
     bool older = true;
-    for (const struct list *it = findings->next; it != findings; it = it->next) {
-        const struct domain_finding *other = container_of(it, struct domain_finding, place);
+    LIST_EACH_OF(const struct domain_finding, other, findings, place) {
         if (other == f)
             older = false;
         else if (is_key_like(other, f) && (older || other->state == FINDING_RIGHT))
@@ -81,8 +79,7 @@ static bool key_is_needed(const struct list *findings, const struct domain_findi
 
 const struct domain_finding *domain_key_needed(const struct list *findings)
 {
-    for (const struct list *it = findings->next; it != findings; it = it->next) {
-        const struct domain_finding *f = container_of(it, struct domain_finding, place);
+    LIST_EACH_OF(const struct domain_finding, f, findings, place) {
         if (f->write && f->write->kind == RECORD_KEY && key_is_needed(findings, f))
             return f;
     }

@@ -195,11 +195,9 @@ static void all_judge(struct part *p)
     struct domain_check *c = p->check;
     for (unsigned i = 0; i < p->mx_n; i++)
         p->mx[i].is_gateway = is_gateway(c, &p->mx[i]);
-    LIST_EACH(it, tmp, &c->findings) {
-        struct domain_finding *f = container_of(it, struct domain_finding, place);
+    LIST_EACH_OF(struct domain_finding, f, &c->findings, place)
         if (is_way(f))
             way_judge(p, f);
-    }
     for (unsigned i = 0; i < p->mx_n; i++)
         if (!is_ours(c, &p->mx[i]) && !p->mx[i].is_gateway)
             stranger_judge(c, &p->mx[i]);
@@ -264,8 +262,7 @@ static void mx_got(struct dns_lookup *l, const struct dns_answer *a)
         mx_next(p);
         return;
     }
-    LIST_EACH(it, tmp, &c->findings) {
-        struct domain_finding *f = container_of(it, struct domain_finding, place);
+    LIST_EACH_OF(struct domain_finding, f, &c->findings, place) {
         if (is_way(f) && a->result == DNS_NULL_MX)
             finding_set(f, FINDING_WRONG,
                         "a null MX record says that the domain accepts no mail: replace it with this record");

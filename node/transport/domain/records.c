@@ -16,13 +16,12 @@ enum { STRING_MAX = 255 /* octets of a string of a TXT record */ };
 struct domain_record *domain_record_add(struct domain_records *r, enum record_kind kind, const char *prefix,
                                         struct slice text)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     ENSURE(r->n < DOMAIN_RECORDS_MAX);
     struct domain_record *one = &r->list[r->n++];
     buf_printf(&name, "%s%s", prefix, r->domain);
     *one = (struct domain_record){
         .kind = kind, .name = arena_str(&r->arena, buf_slice(&name)), .text = arena_str(&r->arena, text)};
-    buf_close(&name);
     return one;
 }
 
@@ -62,12 +61,11 @@ static void keys_add(struct domain_records *r, struct slice text)
     dkim_keys_read(text, &k);
     for (unsigned i = 0; i < k.n; i++) {
         char name[80];
-        struct buf record = {0};
+        AUTO_BUF record = {};
         snprintf(name, sizeof name, "%.*s._domainkey.", (int)slice_first(k.key[i].selector, 60).n,
                  (const char *)k.key[i].selector.p);
         dkim_key_record(&k.key[i], &record);
         domain_record_add(r, RECORD_KEY, name, buf_slice(&record));
-        buf_close(&record);
     }
     if (k.n == 0)
         domain_note_add(
@@ -77,16 +75,15 @@ static void keys_add(struct domain_records *r, struct slice text)
 /* Who is told what happens to mail in the domain's name. */
 static void postmaster_add(struct domain_records *r, enum record_kind kind, const char *prefix, const char *text)
 {
-    struct buf line = {0};
+    AUTO_BUF line = {};
     buf_printf(&line, "%spostmaster@%s", text, r->domain);
     domain_record_add(r, kind, prefix, buf_slice(&line));
-    buf_close(&line);
 }
 
 /* How other servers know our hosts (MTA-STS), and where they tell what went wrong (RFC 8460). */
 static void transport_add(struct domain_records *r, const struct services *s)
 {
-    struct buf line = {0}, policy = {0};
+    AUTO_BUF line = {}, policy = {};
     struct mail_access a;
     if (access_sts_policy(s, slice_str(r->domain), &policy) || access_of_domain(s, slice_str(r->domain), &a)) {
         domain_note_add(
@@ -98,8 +95,6 @@ static void transport_add(struct domain_records *r, const struct services *s)
         domain_record_add(r, RECORD_STS_HOST, "mta-sts.", slice_str(a.host));
     }
     postmaster_add(r, RECORD_REPORTS, "_smtp._tls.", "v=TLSRPTv1; rua=mailto:");
-    buf_close(&line);
-    buf_close(&policy);
 }
 
 static void dav_add(struct domain_records *r, const struct mail_access *a, const char *prefix)
@@ -177,7 +172,7 @@ int domain_records_open(struct domain_records *r, struct services *s, const char
 
 static void tlsa_add(struct domain_records *r, const char *host, const char *node, struct slice chain, bool unasked)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (!tlsa_text_write(chain, &text))
         return;
     struct domain_record *one = domain_record_add(r, RECORD_TLSA, "", buf_slice(&text));
@@ -188,7 +183,6 @@ static void tlsa_add(struct domain_records *r, const char *host, const char *nod
     one->node = arena_str(&r->arena, slice_str(node));
     one->chain = arena_copy(&r->arena, chain);
     one->unasked = unasked;
-    buf_close(&text);
 }
 
 bool domain_clients_is_balancer(const struct domain_records *r)

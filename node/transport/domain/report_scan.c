@@ -111,10 +111,9 @@ static int parse(struct candidate *c, enum parser_kind kind, struct slice argume
  * never names the files of ordinary mail. */
 static int parts_confirm(struct candidate *c)
 {
-    struct buf result = {0};
+    AUTO_BUF result = {};
     int rc = parse(c, PARSE_REPORT_SUBJECT, c->summary, slice_make(NULL, 0), &result);
     bool announced = read_u8(&(struct reader){.in = buf_slice(&result)});
-    buf_close(&result);
     c->part_n = report_parts_find(c->summary, c->scan->query.domain, announced, c->parts);
     if (c->part_n == 0)
         c->scan->last_uid = c->place.uid;
@@ -123,7 +122,7 @@ static int parts_confirm(struct candidate *c)
 
 static int part_read(struct candidate *c, unsigned part, struct slice message)
 {
-    struct buf arguments = {0}, result = {0};
+    AUTO_BUF arguments = {}, result = {};
     struct report report = {0};
     struct report_sender sender;
     struct err_detail e = {"the message is blocked, or the parser process failed on it"};
@@ -134,8 +133,6 @@ static int part_read(struct candidate *c, unsigned part, struct slice message)
     else
         unreadable_add(c, part, e.text);
     report_close(&report);
-    buf_close(&arguments);
-    buf_close(&result);
     return rc == PARSER_REFUSED ? 0 : rc;
 }
 

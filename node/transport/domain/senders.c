@@ -136,14 +136,13 @@ static void proposal_begin(struct part *p, const struct dns_answer *a)
 static size_t proposal_insert(struct part *p, size_t before, const char *mechanism, const char *value)
 {
     struct slice old = slice_str(p->proposal.text);
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_append_slice(&text, slice_first(old, before));
     buf_printf(&text, " %s:%s", mechanism, value);
     size_t at = buf_len(&text);
     buf_append_slice(&text, slice_from(old, before));
     p->proposal.text = arena_str(&p->check->records.arena, buf_slice(&text));
     p->finding->write = &p->proposal;
-    buf_close(&text);
     return at;
 }
 

@@ -35,7 +35,7 @@ static void data_write(X509 *x, uint8_t selector, uint8_t matching, struct buf *
 
 bool tlsa_text_write(struct slice chain, struct buf *out)
 {
-    struct buf data = {0};
+    AUTO_BUF data = {};
     X509 *x = chain_next(&chain);
     if (!x)
         return false;
@@ -43,7 +43,6 @@ bool tlsa_text_write(struct slice chain, struct buf *out)
     buf_printf(out, "%d %d %d ", USAGE_END, SELECT_KEY, MATCH_SHA256);
     for (size_t i = 0; i < buf_len(&data); i++)
         buf_printf(out, "%02x", buf_slice(&data).p[i]);
-    buf_close(&data);
     X509_free(x);
     return true;
 }
@@ -78,11 +77,9 @@ const char *tlsa_chain_objection(struct slice chain, SSL_CTX *trust, const char 
 
 static bool names(struct slice record, X509 *x)
 {
-    struct buf data = {0};
+    AUTO_BUF data = {};
     data_write(x, record.p[SELECTOR], record.p[MATCHING], &data);
-    bool same = slice_eq(buf_slice(&data), slice_from(record, DATA));
-    buf_close(&data);
-    return same;
+    return slice_eq(buf_slice(&data), slice_from(record, DATA));
 }
 
 bool tlsa_matches(struct slice record, struct slice chain, const char *host, const char *domain)

@@ -5,11 +5,6 @@
 
 #include <stdio.h>
 
-static bool tls_open(struct domain_check *c)
-{
-    return c->tls || fetch_trust(&c->tls, c->config.ca_file) == 0;
-}
-
 /* Do they say the same of the hosts that take the domain's mail? */
 static bool same_policy(const struct domain_check *c, struct slice text)
 {
@@ -42,7 +37,7 @@ static void fetch_next(struct part *p, const char *why)
 {
     struct domain_check *c = p->check;
     char url[DNS_NAME_MAX + 64];
-    if (p->at == p->address_n || !tls_open(c)) {
+    if (p->at == p->address_n || (!c->tls && fetch_trust(&c->tls, c->config.ca_file) != 0)) {
         part_end(p, FINDING_WRONG, "senders cannot fetch the policy from this host: %s%s", why,
                  p->fetch.certificate_rejected
                      ? ". The host needs a certificate for this name: mailctl settings set certificates"

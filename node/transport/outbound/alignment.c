@@ -52,7 +52,7 @@ static bool address_take(void *arg, const struct mime_address *a)
 void author_domain_read(struct slice header, struct author_domain *author_r)
 {
     struct header_field field;
-    struct buf line = {0};
+    AUTO_BUF line = {};
     unsigned field_n = 0;
     *author_r = (struct author_domain){0};
     for (size_t at = 0; header_next(header, &at, &field);)
@@ -63,7 +63,6 @@ void author_domain_read(struct slice header, struct author_domain *author_r)
     if (field_n > 1 || from.n > FROM_BYTES_MAX ||
         (has_address && (!mime_address_each(from, address_take, author_r) || !author_r->name[0])))
         author_r->is_ambiguous = true;
-    buf_close(&line);
 }
 
 bool author_is_unchecked(struct slice header)

@@ -1,4 +1,5 @@
 /* A domain's keys get successors. */
+#include "base/auto.h"
 #include "node/core/settings/dkim_keys.h"
 
 #include "base/base64.h"
@@ -54,7 +55,8 @@ static void line_put(struct replication *r, const char *setting, const struct dk
                      const struct sign_key *made, struct buf *out)
 {
     char selector[32];
-    struct buf der = {0}, public = {0}, text = {0}, sealed = {0};
+    AUTO_SECRET der = {};
+    AUTO_BUF public = {}, text = {}, sealed = {};
     struct dkim_key k = {.kind = sign_key_kind(made)};
     k.selector = selector_make(old, k.kind, replication_trusted_ms(r), selector);
     sign_key_public(made, &public);
@@ -64,10 +66,6 @@ static void line_put(struct replication *r, const char *setting, const struct dk
     k.public = buf_slice(&text);
     k.sealed = buf_slice(&sealed);
     dkim_key_write(&k, out);
-    buf_wipe(&der);
-    buf_close(&public);
-    buf_close(&text);
-    buf_close(&sealed);
 }
 
 /* The newest ones stay: mail that they signed may still be on its way, and the new ones are not published yet. */

@@ -174,14 +174,12 @@ static void encode(const struct evidence *e, struct buf *out)
 void evidence_merge(const struct evidence *e, const struct evidence_news *news, struct buf *out)
 {
     struct evidence merged = *e;
-    struct buf unknown = {}, complaints = {};
+    AUTO_BUF unknown = {}, complaints = {};
     replies_merge(&merged, news, &unknown);
     complaints_merge(&merged, news->complaints, &complaints);
     merged.days[0].delivered += news->delivered;
     merged.days[0].failed += news->failed;
     encode(&merged, out);
-    buf_close(&unknown);
-    buf_close(&complaints);
 }
 
 /* ---- judging ---- */

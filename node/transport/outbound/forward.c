@@ -11,7 +11,6 @@
 #include "store/ownership.h"
 #include "store/pair_route.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 /* Passes SPF nowhere (RFC 6761 6.4). */

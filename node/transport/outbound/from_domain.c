@@ -25,13 +25,11 @@ static bool take_if_signed(struct store_view *v, struct slice domain, char out[F
 static bool take_of_address(struct store_view *v, struct slice address, char out[FROM_DOMAIN_SIZE])
 {
     char text[ADDRESS_TEXT_MAX];
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct slice domain;
     const char *at = address.n > 0 ? strrchr(address_ascii(address, text), '@') : NULL;
-    bool found = at && store_domain_form(&a, slice_str(at + 1), &domain) &&
-                 (take_if_signed(v, domain, out) || take_if_signed(v, store_domain_primary(v, domain), out));
-    arena_close(&a);
-    return found;
+    return at && store_domain_form(&a, slice_str(at + 1), &domain) &&
+           (take_if_signed(v, domain, out) || take_if_signed(v, store_domain_primary(v, domain), out));
 }
 
 static bool take_of_host(struct store_view *v, const char *host, char out[FROM_DOMAIN_SIZE])

@@ -1,10 +1,8 @@
 #include "node/transport/relay/balancers.h"
 
+#include "base/auto.h"
 #include "base/hash.h"
-#include "base/mem.h"
 #include "node/core/runtime/proxy_trust.h"
-
-#include <pthread.h>
 
 /* Each time says until when the observation counts. */
 struct observed {
@@ -40,8 +38,7 @@ void balancers_free(struct balancers **b)
         return;
     pthread_mutex_destroy(&(*b)->lock);
     mem_free((*b)->configured);
-    mem_free(*b);
-    *b = NULL;
+    mem_free(PTR_TAKE(*b));
 }
 
 void balancers_configure(struct balancers *b, const struct network *networks, unsigned n)
@@ -96,9 +93,8 @@ void balancers_note_health_check(struct balancers *b, const char *address, int64
     struct network parsed;
     if (network_parse(slice_str(address), &parsed) != 0)
         return;
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     observed_touch(b, &parsed, now_ms)->health_check_until_ms = now_ms + BALANCER_KEEP_MS;
-    pthread_mutex_unlock(&b->lock);
 }
 
 static void name_add(struct observed *o, uint64_t hash, int64_t now_ms)
@@ -120,9 +116,8 @@ void balancers_note_inbound(struct balancers *b, const char *address, const char
     struct network parsed;
     if (network_parse(slice_str(address), &parsed) != 0)
         return;
-    pthread_mutex_lock(&b->lock);
+    AUTO_LOCK(&b->lock);
     name_add(observed_touch(b, &parsed, now_ms), checksum64(slice_str(helo)), now_ms);
-    pthread_mutex_unlock(&b->lock);
 }
 
 enum balancer_sign balancers_find(struct balancers *b, const char *address, int64_t now_ms)
@@ -133,8 +128,6 @@ enum balancer_sign balancers_find(struct balancers *b, const char *address, int6
             return BALANCER_CONFIGURED;
     if (network_parse(slice_str(address), &parsed) != 0)
         return BALANCER_NONE;
-    pthread_mutex_lock(&b->lock);
-    enum balancer_sign sign = sign_of(observed_find(b, &parsed), now_ms);
-    pthread_mutex_unlock(&b->lock);
-    return sign;
+    AUTO_LOCK(&b->lock);
+    return sign_of(observed_find(b, &parsed), now_ms);
 }

@@ -86,19 +86,16 @@ static size_t on_read(void *link, struct slice in)
     return in.n - rest.n;
 }
 
-static void on_closed(void *link, int status, const char *why)
+static void on_closed(void *link, int, const char *)
 {
-    (void)status;
-    (void)why;
     disconnect(link, 0);
     progress(link);
 }
 
-static void dialed(void *link, int status, struct stream *stream, const char *why)
+static void dialed(void *link, int status, struct stream *stream, const char *)
 {
     static const struct stream_events events = {.read = on_read, .drained = progress, .closed = on_closed};
     struct mail_link *l = link;
-    (void)why;
     l->dial = NULL;
     l->stream = stream;
     if (status == 0) {
@@ -114,8 +111,7 @@ struct mail_link *mail_link_open(struct backend *b, uint64_t cluster)
 {
     struct worker_backend *w = worker_of(b);
     struct mail_link *l = mem_zalloc(sizeof *l);
-    uv_timer_init(&w->loop->uv, &l->timer);
-    l->timer.data = l;
+    loop_timer_init(&w->loop->uv, &l->timer, l);
     l->dial = pair_dial_start(w->services, w->loop, cluster, SMTP_LINK_SERVICE, dialed, l);
     return l;
 }
@@ -148,8 +144,7 @@ static void timer_closed(uv_handle_t *timer)
 
 void mail_link_close(struct mail_link **link)
 {
-    struct mail_link *l = *link;
-    *link = NULL;
+    struct mail_link *l = PTR_TAKE(*link);
     if (!l)
         return;
     disconnect(l, LINGER_MS);

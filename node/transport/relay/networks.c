@@ -43,13 +43,10 @@ static bool names_address(struct slice word)
 static bool sender_is_valid(struct slice word)
 {
     char text[ADDRESS_TEXT_MAX];
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice ascii = slice_str(address_ascii(word, text)), domain = domain_part_or_all(ascii), form;
-    bool valid =
-        slice_find(word, '*') == word.n && slice_find(domain, '.') < domain.n &&
-        (names_address(ascii) ? store_address_form(&arena, ascii, &form) : store_domain_form(&arena, domain, &form));
-    arena_close(&arena);
-    return valid;
+    return slice_find(word, '*') == word.n && slice_find(domain, '.') < domain.n &&
+           (names_address(ascii) ? store_address_form(&arena, ascii, &form) : store_domain_form(&arena, domain, &form));
 }
 
 int relay_senders_validate(struct slice senders, struct err_detail *e)
@@ -223,9 +220,8 @@ int relay_networks_check(struct store_view *, const char *name, struct slice val
     return 0;
 }
 
-int relay_senders_check(struct store_view *v, const char *name, struct slice value, struct err_detail *e)
+int relay_senders_check(struct store_view *, const char *name, struct slice value, struct err_detail *e)
 {
     struct err_detail why = {{0}};
-    (void)v;
     return relay_senders_validate(value, &why) == 0 ? 0 : err_set(e, ERR_INVALID, "%s: %s", name, why.text);
 }

@@ -24,12 +24,10 @@ static bool any(struct backend *b)
 static struct pair_route route_of(struct backend *b, struct slice address)
 {
     char domain[ADDRESS_TEXT_MAX];
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(worker_of(b)->services->store, &v))
         return (struct pair_route){0};
-    const struct pair_route route = pair_route_find(v, slice_str(queue_destination(address, domain)));
-    store_view_close(&v);
-    return route;
+    return pair_route_find(v, slice_str(queue_destination(address, domain)));
 }
 
 static uint64_t owner(struct backend *b, struct slice address)
@@ -40,12 +38,10 @@ static uint64_t owner(struct backend *b, struct slice address)
 
 static bool is_unconfirmed(struct backend *b)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(worker_of(b)->services->store, &v))
         return true;
-    const bool is = store_unconfirmed(v) != 0;
-    store_view_close(&v);
-    return is;
+    return store_unconfirmed(v) != 0;
 }
 
 /* The routes of a restored cluster are as old as its backup. */
@@ -85,7 +81,7 @@ static uint64_t srs_issuer(struct backend *b, struct slice address, unsigned n)
     struct pair_peer peers[PAIR_PEERS_MAX];
     uint64_t issuers[PAIR_PEERS_MAX + 1];
     unsigned count = 0;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (!slice_istarts(address, SLICE_LITERAL("SRS0=")) || store_view_open(worker_of(b)->services->store, &v))
         return 0;
     const struct slice domain = slice_str(queue_destination(address, text));
@@ -96,7 +92,6 @@ static uint64_t srs_issuer(struct backend *b, struct slice address, unsigned n)
         if (route.place == PAIR_REMOTE ? peers[i].cluster != route.cluster
                                        : store_was_owner(v, domain, peers[i].cluster))
             issuers[count++] = peers[i].cluster;
-    store_view_close(&v);
     return n < count ? issuers[n] : 0;
 }
 
@@ -115,15 +110,13 @@ static void trace(struct backend *b, uint64_t cluster, const struct backend_refu
 static bool has_new_owner(struct backend *b, uint64_t cluster, struct slice address, int64_t age_ms, bool is_forward)
 {
     struct services *s = worker_of(b)->services;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v))
         return false;
     int64_t since_ms = replication_time_ms(s->replication) - age_ms;
     if (is_forward)
         since_ms = address_changes_known_until(v, cluster, since_ms);
-    const bool has = store_address_is_reassigned(v, address, since_ms);
-    store_view_close(&v);
-    return has;
+    return store_address_is_reassigned(v, address, since_ms);
 }
 
 const struct backend_paired_ops backend_paired = {.any = any,

@@ -1,5 +1,6 @@
 #include "node/transport/relay/relay.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/core/cluster/debts.h"
@@ -13,7 +14,6 @@
 #include "store/domains.h"
 #include "store/lists.h"
 
-#include <pthread.h>
 #include <stdio.h>
 
 enum { HOUR_MS = 3600 * 1000, PROBLEM_MS = 10 * 60 * 1000, LOG_EVERY_MS = 10000 };
@@ -54,8 +54,7 @@ void relay_free(struct relay **r)
         return;
     balancers_free(&(*r)->balancers);
     pthread_mutex_destroy(&(*r)->lock);
-    mem_free(*r);
-    *r = NULL;
+    mem_free(PTR_TAKE(*r));
 }
 
 /* ---- load balancers ---- */
@@ -72,12 +71,11 @@ void relay_note_health_check(struct relay *r, const char *address)
 
 void relay_problem(struct relay *r, struct conditions *out)
 {
-    pthread_mutex_lock(&r->lock);
+    AUTO_LOCK(&r->lock);
     if (clock_steady_ms() < r->problem_until_ms)
         condition_add(out, CONDITION_RELAY_FROM_BALANCER,
                       "%s is in relay.networks but may not relay, because it looks like a load balancer: %s",
                       r->refused, sign_texts[r->refused_sign]);
-    pthread_mutex_unlock(&r->lock);
 }
 
 static void balancer_report(struct relay *r, const char *client, enum balancer_sign sign)
@@ -132,7 +130,7 @@ static bool is_local(struct store_view *v, struct slice sender)
 static bool rule_permits(struct store_view *v, const struct relay_rule *rule, struct slice sender)
 {
     char text[ADDRESS_TEXT_MAX];
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct slice senders = rule->senders.n > 0 ? rule->senders : setting_value(v, SETTING_RELAY_SENDERS);
     struct slice given = slice_str(address_to_find(v, sender, text));
     struct slice primary;
@@ -146,19 +144,16 @@ static bool rule_permits(struct store_view *v, const struct relay_rule *rule, st
                         ? relay_senders_name(senders, given) || relay_senders_name(senders, primary)
                         : relay_senders_match(senders, given, true) || relay_senders_match(senders, primary, true);
     }
-    arena_close(&arena);
     return permitted;
 }
 
 bool backend_relay_client(struct backend *b, const char *client)
 {
     struct relay_rule rule;
-    struct store_view *v = rule_open(b, client, &rule);
+    AUTO_VIEW v = rule_open(b, client, &rule);
     if (!v)
         return false;
-    bool permitted = !is_balancer(worker_of(b)->services->relay, &rule, client);
-    store_view_close(&v);
-    return permitted;
+    return !is_balancer(worker_of(b)->services->relay, &rule, client);
 }
 
 enum relay_permission backend_relay_begin(struct backend *b, const char *client, const char *helo, struct slice sender)
@@ -181,12 +176,10 @@ enum relay_permission backend_relay_begin(struct backend *b, const char *client,
 bool backend_relay_sender(struct backend *b, const char *client, struct slice sender)
 {
     struct relay_rule rule;
-    struct store_view *v = rule_open(b, client, &rule);
+    AUTO_VIEW v = rule_open(b, client, &rule);
     if (!v)
         return false;
-    bool permitted = rule_permits(v, &rule, sender);
-    store_view_close(&v);
-    return permitted;
+    return rule_permits(v, &rule, sender);
 }
 
 /* ---- rate limits ---- */

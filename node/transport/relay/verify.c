@@ -16,12 +16,8 @@ struct verification {
 
 bool backend_at_old_server(struct backend *b, struct slice address)
 {
-    struct store_view *v;
-    if (store_view_open(worker_of(b)->services->store, &v) != 0)
-        return false;
-    bool takes = store_old_server_takes(v, address);
-    store_view_close(&v);
-    return takes;
+    AUTO_VIEW v = nullptr;
+    return store_view_open(worker_of(b)->services->store, &v) == 0 && store_old_server_takes(v, address);
 }
 
 static void verified(struct task *t)
@@ -42,20 +38,18 @@ static void verified(struct task *t)
 /* False: the domain has no old server any more, or the store cannot be read. */
 static bool domain_read(struct services *s, struct backend_verify *op, struct old_server *server_r)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_domain domain;
-    struct err_detail ignored;
     struct slice name = slice_str(strrchr(op->address, '@') + 1);
     if (store_view_open(s->store, &v) != 0)
         return false;
-    bool found = store_domain_find(v, name, &domain) == 0 &&
-                 old_server_parse(store_old_server(v, name), server_r, &ignored) == 0;
+    bool found =
+        store_domain_find(v, name, &domain) == 0 && old_server_parse(store_old_server(v, name), server_r, nullptr) == 0;
     if (found && domain.catch_all.n > 0)
         snprintf(op->catch_all, sizeof op->catch_all, "%.*s", (int)domain.catch_all.n,
                  (const char *)domain.catch_all.p);
     if (op->result == VERIFY_DEFERRED) /* our own probe asks about the old server's users only */
         op->account = store_staged_account(v, slice_str(op->address));
-    store_view_close(&v);
     return found;
 }
 

@@ -54,7 +54,7 @@ static void header_parse(struct impostor_check *c)
 {
     struct field_reader from = {.check = c}, reply_to = {.check = c, .is_reply_to = true};
     struct header_field f;
-    struct buf line = {0};
+    AUTO_BUF line = {};
     for (size_t at = 0; header_next(c->header, &at, &f);) {
         struct field_reader *r = slice_ieq(f.name, SLICE_LITERAL("From"))       ? &from
                                  : slice_ieq(f.name, SLICE_LITERAL("Reply-To")) ? &reply_to
@@ -69,7 +69,6 @@ static void header_parse(struct impostor_check *c)
         c->is_list |= slice_ieq(f.name, SLICE_LITERAL("List-Id"));
         c->has_field |= slice_ieq(f.name, SLICE_LITERAL(IMPOSTOR_FIELD));
     }
-    buf_close(&line);
     c->is_parsed = true;
 }
 

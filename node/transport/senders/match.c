@@ -43,13 +43,12 @@ struct slice sender_paired_domain(struct store_view *v, struct arena *a, struct 
 /* Returns the name of the attribute. */
 static struct slice candidate_add(struct sender_matcher *m, struct slice pattern, unsigned rank, enum origin origin)
 {
-    struct buf name = {0};
+    AUTO_BUF name = {};
     buf_append_str(&name, SENDER_ENTRY_PREFIX);
     buf_append_slice(&name, pattern);
     struct candidate c = {arena_copy(&m->arena, buf_slice(&name)), rank, origin};
     if (c.name.n <= ATTRIBUTE_NAME_MAX)
         buf_append(&m->candidates, &c, sizeof c);
-    buf_close(&name);
     return c.name;
 }
 

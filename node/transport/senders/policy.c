@@ -1,5 +1,6 @@
 #include "node/transport/senders/policy.h"
 
+#include "base/auto.h"
 #include "base/domain_part.h"
 #include "base/order.h"
 #include "node/identity/directory/directory.h"
@@ -52,7 +53,7 @@ static void restriction_describe(const struct list_gate *gate, char note[SENDER_
 
 static void blocks_check(struct store_view *v, struct slice address, struct recipient *r)
 {
-    struct sender_matcher matcher = {.view = v, .sender = r->sender};
+    AUTO(sender_matcher) matcher = {.view = v, .sender = r->sender};
     struct sender_match match = {0};
     for (unsigned i = 0; i < r->n + (r->foreign_n > 0); i++) {
         match = sender_match_find(&matcher, address, i < r->n ? r->accounts[i] : 0);
@@ -63,7 +64,6 @@ static void blocks_check(struct store_view *v, struct slice address, struct reci
         r->kind = RECIPIENT_BLOCKED;
         sender_match_describe(&matcher, match, r->note, sizeof r->note);
     }
-    sender_matcher_close(&matcher);
 }
 
 void sender_recipient_check(struct store_view *v, const struct list_gate *gate, struct slice address,
@@ -91,7 +91,7 @@ void sender_recipient_check(struct store_view *v, const struct list_gate *gate, 
 bool sender_is_allowed_by_any(struct store_view *v, const struct sender_identity *sender,
                               const struct slice *recipients, unsigned recipient_n)
 {
-    struct sender_matcher matcher = {.view = v, .sender = sender};
+    AUTO(sender_matcher) matcher = {.view = v, .sender = sender};
     struct resolve_foreign remote;
     uint64_t accounts[RCPT_ACCOUNTS_MAX];
     bool allowed = false;
@@ -102,7 +102,6 @@ bool sender_is_allowed_by_any(struct store_view *v, const struct sender_identity
         for (unsigned k = 0; k <= n && !allowed; k++, work++)
             allowed = sender_match_find(&matcher, recipients[i], k < n ? accounts[k] : 0).outcome == SENDER_ALLOWED;
     }
-    sender_matcher_close(&matcher);
     return allowed;
 }
 
@@ -117,7 +116,7 @@ static bool remote_has(const struct resolve_foreign *remote, struct slice addres
 /* Expands the recipient again, now that the sender is known, and marks the targets that it no longer reaches. */
 static int list_screen(struct store_view *v, const struct sender_identity *sender, struct screened_recipient *r)
 {
-    struct arena arena = {0};
+    AUTO_ARENA arena = {};
     struct list_gate gate;
     struct resolve_foreign remote;
     uint64_t *accounts = NULL;
@@ -138,7 +137,6 @@ static int list_screen(struct store_view *v, const struct sender_identity *sende
                 r->outcomes[r->account_n + i] = SENDER_RESTRICTED;
     }
     mem_free(accounts);
-    arena_close(&arena);
     if (gate.exhausted || found == RESOLVE_MANY)
         return ERR_UNAVAILABLE;
     return gate.denied[0] && found == RESOLVE_OVERQUOTA ? ERR_QUOTA : 0;
@@ -173,9 +171,9 @@ static int impostor_screen(struct impostor_check *check, struct screened_recipie
 
 bool sender_screen_step(struct store_view *v, struct colleague_names *names, struct sender_screening *s)
 {
-    struct sender_matcher matcher = {.view = v, .sender = &s->sender};
-    struct impostor_check impostors = {
-        .names = names, .view = v, .header = s->sender.impostor_fields, .verdict = s->sender.verdict};
+    AUTO(sender_matcher) matcher = {.view = v, .sender = &s->sender};
+    AUTO(impostor_check)
+    impostors = {.names = names, .view = v, .header = s->sender.impostor_fields, .verdict = s->sender.verdict};
     s->retains = store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
     for (unsigned work = 0; work < STEP_ACCOUNTS && s->status == 0 && s->recipient_at < s->recipient_n; work++) {
         struct screened_recipient *r = &s->recipients[s->recipient_at];
@@ -195,7 +193,5 @@ bool sender_screen_step(struct store_view *v, struct colleague_names *names, str
             s->account_at = 0;
         }
     }
-    impostor_check_close(&impostors);
-    sender_matcher_close(&matcher);
     return s->status == 0 && s->recipient_at < s->recipient_n;
 }

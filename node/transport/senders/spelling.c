@@ -18,9 +18,8 @@ void sender_entry_respell(struct store_view *v, struct attribute_owner owner, st
 {
     AUTO_BUF found = {};
     struct slice value;
-    if (!idn_is_ascii(buf_slice(name)) && form_find(v, owner, buf_slice(name), &found, &value) == 0) {
+    if (!idn_is_ascii(buf_slice(name)) && form_find(v, owner, buf_slice(name), &found, &value) == 0)
         buf_set(name, buf_slice(&found));
-    }
 }
 
 int sender_entry_get(struct store_view *v, struct attribute_owner owner, struct slice name, struct slice *value_r)

@@ -49,14 +49,11 @@ __attribute__((format(printf, 5, 6))) static void report(struct run *r, const ch
 {
     static const char *const results[] = {"ok", "warning", "failed"};
     char text[1024];
-    struct buf detail = {0};
+    AUTO_BUF detail = {};
     FORMAT_ARGUMENTS(text, format);
     escape_text(slice_str(text), ESCAPE_LINE, &detail);
-    buf_append_byte(&detail, 0);
-    json_array_append_new(r->steps,
-                          json_pack("{s:s,s:s,s:s,s:s?,s:s?}", "step", step, "result", results[outcome], "detail",
-                                    (const char *)buf_slice(&detail).p, "server", r->url, "hint", hint));
-    buf_close(&detail);
+    json_array_append_new(r->steps, json_pack("{s:s,s:s,s:s,s:s?,s:s?}", "step", step, "result", results[outcome],
+                                              "detail", buf_terminate(&detail), "server", r->url, "hint", hint));
     r->failed_n += outcome == FAILED;
     if (hint)
         note_add(r, step, hint);

@@ -1,7 +1,8 @@
 #include "node/identity/directory/ldap/pool.h"
 
+#include "base/auto.h"
+
 #include <openssl/crypto.h>
-#include <pthread.h>
 #include <time.h>
 
 enum { IDLE_S = 60 };
@@ -97,10 +98,9 @@ static void *thread_run(void *arg)
     if (worker.kept_free)
         worker.kept_free(worker.kept);
     OPENSSL_thread_stop(); /* now, because the process may exit as soon as the count is 0 */
-    pthread_mutex_lock(&pool->lock);
+    AUTO_LOCK(&pool->lock);
     pool->thread_n--;
     pthread_cond_signal(&pool->thread_ended);
-    pthread_mutex_unlock(&pool->lock);
     return NULL;
 }
 
@@ -127,22 +127,18 @@ static int queue_add(struct queue *q, struct ldap_job *job)
 
 int ldap_pool_submit(struct ldap_pool *pool, struct slice key, struct ldap_job *job)
 {
-    pthread_mutex_lock(&pool->lock);
-    int rc = atomic_load(&pool->cancel.requested) ? ERR_UNAVAILABLE : queue_add(queue_get(pool, key), job);
-    pthread_mutex_unlock(&pool->lock);
-    return rc;
+    AUTO_LOCK(&pool->lock);
+    return atomic_load(&pool->cancel.requested) ? ERR_UNAVAILABLE : queue_add(queue_get(pool, key), job);
 }
 
 void ldap_pool_stop(struct ldap_pool *pool)
 {
-    pthread_mutex_lock(&pool->lock);
+    AUTO_LOCK(&pool->lock);
     atomic_store(&pool->cancel.requested, true);
-    LIST_EACH(it, next, &pool->queues) {
-        pthread_cond_broadcast(&container_of(it, struct queue, link)->work);
-    }
+    LIST_EACH_OF(struct queue, q, &pool->queues, link)
+        pthread_cond_broadcast(&q->work);
     while (pool->thread_n)
         pthread_cond_wait(&pool->thread_ended, &pool->lock);
-    pthread_mutex_unlock(&pool->lock);
 }
 
 void ldap_pool_free(struct ldap_pool **pool)

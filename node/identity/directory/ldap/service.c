@@ -1,6 +1,7 @@
 /* Password checks: bind as the service account, find the user's entry by its id, and bind as that entry. */
 #include "node/identity/directory/ldap/service.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/domain_part.h"
 #include "base/hash.h"
@@ -10,7 +11,6 @@
 #include "store/attributes.h"
 
 #include <ldap.h>
-#include <pthread.h>
 
 enum {
     CHECK_TIMEOUTS = 3, /* a check takes at most this many times the timeout, and one more for each further server */
@@ -325,7 +325,7 @@ static void outage_suspect(struct ldap_service *s, uint64_t domain_hash, uint64_
 {
     struct outage *unused = NULL;
     bool known = false;
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     for (struct outage *o = s->outages; o < s->outages + OUTAGES_MAX; o++) {
         known |= o->account && o->domain_hash == domain_hash;
         unused = o->account ? unused : o;
@@ -333,12 +333,11 @@ static void outage_suspect(struct ldap_service *s, uint64_t domain_hash, uint64_
     if (unused && !known)
         *unused =
             (struct outage){.domain_hash = domain_hash, .account = account, .due_ms = clock_steady_ms() + test_in_ms};
-    pthread_mutex_unlock(&s->lock);
 }
 
 static void outage_tested(const struct login *l, bool failed)
 {
-    pthread_mutex_lock(&l->service->lock);
+    AUTO_LOCK(&l->service->lock);
     if (!failed) {
         l->service->answered_account = l->outage->account;
         l->service->answered_ms = clock_steady_ms();
@@ -347,7 +346,6 @@ static void outage_tested(const struct login *l, bool failed)
                                  .account = failed ? l->outage->account : 0,
                                  .due_ms = clock_steady_ms() + OUTAGE_TEST_MS,
                                  .confirmed = failed};
-    pthread_mutex_unlock(&l->service->lock);
 }
 
 static void login_run(struct ldap_job *job, struct ldap_worker *worker)
@@ -436,10 +434,9 @@ void ldap_service_tick(struct ldap_service *service, struct conditions *out)
 uint64_t ldap_service_failing_account(struct ldap_service *service)
 {
     uint64_t account = 0;
-    pthread_mutex_lock(&service->lock);
+    AUTO_LOCK(&service->lock);
     for (const struct outage *o = service->outages; o < service->outages + OUTAGES_MAX; o++)
         account = o->confirmed ? o->account : account;
-    pthread_mutex_unlock(&service->lock);
     return account;
 }
 
@@ -453,10 +450,8 @@ void ldap_service_test(struct ldap_service *service, uint64_t account)
 
 int64_t ldap_service_answered_ms(struct ldap_service *service, uint64_t account)
 {
-    pthread_mutex_lock(&service->lock);
-    int64_t ms = service->answered_account == account ? service->answered_ms : 0;
-    pthread_mutex_unlock(&service->lock);
-    return ms;
+    AUTO_LOCK(&service->lock);
+    return service->answered_account == account ? service->answered_ms : 0;
 }
 
 int ldap_service_submit(struct ldap_service *service, struct ldap_job *job)

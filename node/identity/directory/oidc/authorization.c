@@ -4,11 +4,11 @@
  *                                     └► token request ─► UserInfo, if the ID token does not name the user ─► check.h */
 #include "node/identity/directory/oidc/authorization.h"
 
+#include "base/auto.h"
 #include "base/base64.h"
 #include "base/hash.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/percent.h"
 #include "node/identity/directory/oidc/check.h"
 
@@ -124,22 +124,20 @@ static void id_token_checked(struct token_check *c)
 static void userinfo_fetched(struct fetch *fetch, const struct fetch_response *response, const char *why)
 {
     struct flow *f = container_of(fetch, struct flow, exchange.fetch);
-    json_t *info = request_finish(f, "userinfo", response, why);
+    json_auto_t *info = request_finish(f, "userinfo", response, why);
     if (!info)
         return;
     (void)claims_add_userinfo(f->check.jwt.claims, info, f->provider->config.policy.user_claim);
-    json_decref(info);
     token_check_run(&f->check, f->provider);
 }
 
 static void userinfo_request(struct flow *f, const char *access_token)
 {
-    struct buf header = {0};
+    AUTO_SECRET header = {};
     buf_printf(&header, "Authorization: Bearer %s\r\n", access_token);
     f->exchange.fetch = (struct fetch){.headers = buf_terminate(&header)};
     request_start(f, &f->provider->userinfo_endpoint, userinfo_fetched);
     provider_fetch(f->provider, &f->exchange.fetch);
-    buf_wipe(&header);
 }
 
 static void tokens_fetched(struct fetch *fetch, const struct fetch_response *response, const char *why)
@@ -171,7 +169,7 @@ static void tokens_fetched(struct fetch *fetch, const struct fetch_response *res
 static void tokens_request(struct flow *f, struct slice client_secret)
 {
     const struct oidc_authorization *a = f->authorization;
-    struct buf body = {0};
+    AUTO_SECRET body = {};
     buf_append_str(&body, "grant_type=authorization_code");
     parameter_append(&body, "code", a->check.secret);
     parameter_append(&body, "redirect_uri", slice_str(a->redirect_uri));
@@ -179,14 +177,13 @@ static void tokens_request(struct flow *f, struct slice client_secret)
     f->exchange.fetch = (struct fetch){.type = "application/x-www-form-urlencoded", .post = buf_slice(&body)};
     request_start(f, &f->provider->token_endpoint, tokens_fetched);
     provider_fetch_as_client(f->provider, &f->exchange.fetch, client_secret);
-    buf_wipe(&body);
 }
 
 static void code_redeem(struct flow *f)
 {
     const struct provider *p = f->provider;
     const char *issuer = f->authorization->issuer;
-    struct buf secret = {0};
+    AUTO_SECRET secret = {};
     if (issuer && strcmp(issuer, p->config.policy.issuer) != 0)
         flow_end(f, ERR_DENIED, "the response is from another issuer");
     else if (!p->token_endpoint.allowed)
@@ -197,7 +194,6 @@ static void code_redeem(struct flow *f)
         flow_end(f, ERR_UNAVAILABLE, "cannot decrypt the client secret; set it again with mailctl oidc set");
     else
         tokens_request(f, buf_slice(&secret));
-    buf_wipe(&secret);
 }
 
 static void discovered(struct refresh_wait *w, int status)

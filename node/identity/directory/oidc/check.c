@@ -1,5 +1,6 @@
 #include "node/identity/directory/oidc/check.h"
 
+#include "base/auto.h"
 #include "base/domain_part.h"
 #include "base/json.h"
 #include "node/identity/directory/address_tenure.h"
@@ -65,9 +66,7 @@ static bool address_make(struct store_view *v, const char *name, const char *bar
         return false;
     snprintf(text, sizeof text, "%s%s%s", name, bare ? "@" : "", bare ? bare_domain : "");
     address_to_find(v, slice_str(text), out);
-    for (char *p = out; *p; p++)
-        if (*p >= 'A' && *p <= 'Z')
-            *p = (char)(*p - 'A' + 'a');
+    slice_lower(out, slice_str(out));
     return true;
 }
 
@@ -79,11 +78,9 @@ static struct slice primary_domain_of(struct store_view *v, struct slice address
 static bool is_user_claim(struct store_view *v, struct slice domain, const char *claim)
 {
     struct slice stored;
-    struct oidc_config config = {0};
-    bool matches = store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_OIDC), &stored) == 0 &&
-                   oidc_config_parse(stored, &config) == NULL && strcmp(config.policy.user_claim, claim) == 0;
-    oidc_config_close(&config);
-    return matches;
+    AUTO(oidc_config) config = {0};
+    return store_attribute_get(v, owner_domain(domain), SLICE_LITERAL(ATTRIBUTE_OIDC), &stored) == 0 &&
+           oidc_config_parse(stored, &config) == NULL && strcmp(config.policy.user_claim, claim) == 0;
 }
 
 /* The claims are not verified yet. They only select the provider, which then checks everything. */

@@ -1,9 +1,9 @@
 #include "node/identity/directory/oidc/config.h"
 
+#include "base/auto.h"
 #include "base/json.h"
 #include "base/url.h"
 #include "node/core/cluster/sealed.h"
-#include "node/identity/directory/credential.h"
 #include "node/core/runtime/fetch.h"
 
 #include <stdio.h>
@@ -155,10 +155,8 @@ void oidc_config_close(struct oidc_config *config)
 
 bool oidc_config_has_client(struct slice stored)
 {
-    struct oidc_config config = {0};
-    bool has = stored.n > 0 && oidc_config_parse(stored, &config) == NULL && config.client_id;
-    oidc_config_close(&config);
-    return has;
+    AUTO(oidc_config) config = {0};
+    return stored.n > 0 && oidc_config_parse(stored, &config) == NULL && config.client_id;
 }
 
 bool oidc_config_is_google(const struct oidc_config *config)

@@ -1,5 +1,6 @@
 /* Token introspection (RFC 7662), Google's tokeninfo endpoint, and UserInfo. A provider gets a few requests at a time; the others
  * wait in its queue for a limited time. OIDC thread. */
+#include "base/auto.h"
 #include "node/identity/directory/oidc/provider.h"
 
 #include "base/clock.h"
@@ -73,21 +74,19 @@ static void request_done(struct fetch *f, const struct fetch_response *response,
 
 static void bearer_send(struct provider *p, struct introspection *i)
 {
-    struct buf header = {0};
+    AUTO_SECRET header = {};
     buf_printf(&header, "Authorization: Bearer %.*s\r\n", (int)i->token.n, (const char *)i->token.p);
     i->fetch.headers = buf_terminate(&header);
     provider_fetch(p, &i->fetch);
-    buf_wipe(&header);
 }
 
 static void introspection_send(struct provider *p, struct introspection *i, struct slice secret)
 {
-    struct buf body = {0};
+    AUTO_SECRET body = {};
     buf_append_str(&body, "token_type_hint=access_token&token=");
     percent_encode(i->token, PERCENT_FORM, &body);
     i->fetch.post = buf_slice(&body);
     provider_fetch_as_client(p, &i->fetch, secret);
-    buf_wipe(&body);
 }
 
 /* Returns NULL, or why no request can be made. */
@@ -105,11 +104,10 @@ static const char *request_begin(struct provider *p, struct introspection *i)
         bearer_send(p, i);
         return NULL;
     }
-    struct buf secret = {0};
+    AUTO_SECRET secret = {};
     int rc = oidc_secret_open(p->context->services->replication, &p->config, &secret);
     if (rc == 0)
         introspection_send(p, i, buf_slice(&secret));
-    buf_wipe(&secret);
     return rc ? "cannot decrypt the client secret; set it again with mailctl oidc set" : NULL;
 }
 
@@ -160,9 +158,8 @@ void introspections_cancel(struct provider *p)
         struct introspection *i = queue_take(p);
         i->done(i, ERR_UNAVAILABLE, NULL);
     }
-    LIST_EACH(link, next, &p->running) {
-        struct introspection *i = container_of(link, struct introspection, link);
-        list_remove(link);
+    LIST_EACH_OF(struct introspection, i, &p->running, link) {
+        list_remove(&i->link);
         fetch_cancel(&i->fetch);
         i->done(i, ERR_UNAVAILABLE, NULL);
     }

@@ -21,13 +21,12 @@ struct probe {
 /* The detail may hold a provider's or a token's text. */
 static void step_add(struct probe *p, const char *step, int status, const char *detail)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     escape_text(slice_str(detail), ESCAPE_LINE, &text);
     buf_append_byte(&text, 0);
     const char *result = status == 0 ? "ok" : status == ERR_DENIED ? "refused" : "failed";
     json_array_append_new(p->request->steps, json_pack("{s:s, s:s, s:s}", "step", step, "result", result, "detail",
                                                        (const char *)buf_slice(&text).p));
-    buf_close(&text);
     if (p->status == 0)
         p->status = status;
 }

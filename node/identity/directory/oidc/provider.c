@@ -1,9 +1,9 @@
 #include "node/identity/directory/oidc/provider.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/percent.h"
 #include "io/loop.h"
 #include "node/identity/directory/oidc/hosts.h"
@@ -42,9 +42,8 @@ static void waiters_release(struct provider *p, int status)
         list_append(&released, link);
     }
     p->waiter_n = 0;
-    LIST_EACH(link, next, &released) {
-        struct refresh_wait *w = container_of(link, struct refresh_wait, link);
-        list_remove(link);
+    LIST_EACH_OF(struct refresh_wait, w, &released, link) {
+        list_remove(&w->link);
         w->done(w, status);
     }
 }
@@ -114,7 +113,7 @@ void provider_fetch(struct provider *p, struct fetch *f)
 void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice secret)
 {
     AUTO_BUF user = {};
-    struct buf password = {0};
+    AUTO_SECRET password = {};
     percent_encode(slice_str(p->config.client_id), PERCENT_FORM, &user);
     percent_encode(secret, PERCENT_FORM, &password);
     buf_append_byte(&user, 0);
@@ -122,7 +121,6 @@ void provider_fetch_as_client(struct provider *p, struct fetch *f, struct slice 
     f->user = (const char *)buf_slice(&user).p;
     f->password = (const char *)buf_slice(&password).p;
     provider_fetch(p, f);
-    buf_wipe(&password);
 }
 
 void provider_record(struct provider *p, enum provider_request kind, const char *url, const char *why)

@@ -1,8 +1,8 @@
 #include "node/identity/directory/oidc/service.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/hash_table.h"
-#include "base/mem.h"
 #include "io/dns.h"
 #include "io/loop.h"
 #include "node/identity/directory/oidc/authorization.h"
@@ -12,7 +12,6 @@
 #include "store/attribute_value.h"
 #include "store/attributes.h"
 
-#include <pthread.h>
 #include <stdio.h>
 
 enum {
@@ -43,11 +42,10 @@ struct oidc_service {
 
 static bool post(struct oidc_service *s, struct task *task)
 {
-    pthread_mutex_lock(&s->lock);
+    AUTO_LOCK(&s->lock);
     bool running = !s->stopped;
     if (running)
         task_post(&s->loop.queue, task);
-    pthread_mutex_unlock(&s->lock);
     return running;
 }
 

@@ -22,11 +22,6 @@ static struct slice attribute_of(const struct planner *p, const struct user *u, 
     return u ? attribute_value(p->view, owner_account(u->account.id), name) : slice_str("");
 }
 
-static uint64_t domain_limit(const struct planner *p, const char *name)
-{
-    return store_domain_number(p->view, slice_str(p->options->domain), name);
-}
-
 /* ---- adoption ---- */
 
 /* A locked local account may be that of someone who left before the directory was connected. */
@@ -76,7 +71,8 @@ static void quota_plan(struct update *update, const struct ldap_record *r)
     bool managed = r->has_quota || attribute_of(p, update->user, ATTRIBUTE_DIRECTORY_QUOTA).n > 0;
     if (update->user && !managed)
         return;
-    uint64_t quota = r->has_quota ? r->quota : domain_limit(p, DOMAIN_USER_QUOTA);
+    uint64_t quota =
+        r->has_quota ? r->quota : store_domain_number(p->view, slice_str(p->options->domain), DOMAIN_USER_QUOTA);
     bool differs = !update->user || update->user->account.quota_bytes != quota;
     if (differs) {
         struct sync_change *c = update_note(update, planner_format(p, "quota=%" PRIu64, quota));
@@ -310,7 +306,7 @@ static bool is_moving(const struct subject *s)
 
 static void addresses_decide(struct planner *p)
 {
-    uint64_t max = domain_limit(p, DOMAIN_MAX_USERS);
+    uint64_t max = store_domain_number(p->view, slice_str(p->options->domain), DOMAIN_MAX_USERS);
     for (struct subject *s = p->first_subject; s; s = s->next)
         if (is_user(s))
             s->final = s->wanted->address;

@@ -62,7 +62,7 @@ static int server_read(struct reading *r, unsigned server)
 int sync_read(struct sync_run *run, const struct ldap_config *config, struct sync_snapshot *snapshot_r)
 {
     struct reading r = {.run = run, .config = config};
-    struct buf failures = {0};
+    AUTO_BUF failures = {};
     int rc = ERR_UNAVAILABLE;
     run->stage = SYNC_READING;
     for (unsigned i = 0; i < config->server_n && rc && rc != ERR_CANCELED && !r.full; i++) {
@@ -78,7 +78,6 @@ int sync_read(struct sync_run *run, const struct ldap_config *config, struct syn
     }
     if (rc)
         err_set(&run->error, rc, "%.*s", (int)buf_len(&failures), (const char *)buf_slice(&failures).p);
-    buf_close(&failures);
     arena_close(&r.scratch);
     return rc;
 }

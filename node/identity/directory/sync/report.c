@@ -1,4 +1,5 @@
 /* What the directory sync service tells: answers for mailctl, problems for mailctl status, and metrics. */
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/json.h"
 #include "node/identity/directory/sync/service_state.h"
@@ -54,7 +55,7 @@ struct totals {
 static struct totals totals_get(struct directory_sync *d)
 {
     struct totals t = {0};
-    pthread_mutex_lock(&d->lock);
+    AUTO_LOCK(&d->lock);
     LIST_EACH_OF(const struct sync_domain, domain, &d->domains, item) {
         if (domain->interval_ms && age_ms(domain) > t.age_ms)
             t.age_ms = age_ms(domain);
@@ -62,7 +63,6 @@ static struct totals totals_get(struct directory_sync *d)
         t.held += is_held(domain);
         t.skipped += domain->skipped;
     }
-    pthread_mutex_unlock(&d->lock);
     return t;
 }
 
@@ -291,12 +291,11 @@ void directory_sync_answer(void *arg, struct asked *a)
     char *text = NULL;
     replication_now(d->services->replication, &now);
     if (op && now.is_leader) {
-        pthread_mutex_lock(&d->lock);
+        AUTO_LOCK(&d->lock);
         json_t *answer =
             strcmp(op, "status") == 0 ? status_answer(d, question) : job_answer(d, question, strcmp(op, "sync") == 0);
         text = json_dumps(answer, JSON_COMPACT);
         json_decref(answer);
-        pthread_mutex_unlock(&d->lock);
     }
     json_decref(question);
     asked_answer(&a, slice_str(text));

@@ -168,12 +168,11 @@ static bool is_anywhere(struct store_view *, const void *, struct slice)
 /* A domain's staff can read the run's notes, so only the log has the references from other domains and from settings. */
 static void dormant_report(struct sync_run *run, struct store_view *v, const char *address)
 {
-    json_t *all = json_array();
+    json_auto_t *all = json_array();
     dormant_notes_add(v, slice_str(address), is_anywhere, NULL, all);
     for (size_t i = 1; i < json_array_size(all); i++)
         log_event(LOG_WARN, "reference not inherited", LOG_S("address", address),
                   LOG_S("restore", json_string_value(json_array_get(all, i))));
-    json_decref(all);
     if (json_array_size(run->notes) < SYNC_SKIPS_KEPT)
         dormant_notes_add(v, slice_str(address), is_in_domain, run->options.domain, run->notes);
 }

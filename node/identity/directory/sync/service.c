@@ -23,7 +23,7 @@ void sync_scheduler_wake(struct directory_sync *d)
 
 /* ---- domains ---- */
 
-struct sync_domain *sync_domain_find(struct directory_sync *d, const char *name)
+static struct sync_domain *sync_domain_find(struct directory_sync *d, const char *name)
 {
     LIST_EACH_OF(struct sync_domain, domain, &d->domains, item)
         if (strcmp(domain->name, name) == 0)
@@ -31,18 +31,14 @@ struct sync_domain *sync_domain_find(struct directory_sync *d, const char *name)
     return NULL;
 }
 
-static void domain_free(struct sync_domain *domain)
-{
-    list_remove(&domain->item);
-    json_decref(domain->skips);
-    json_decref(domain->held_locks);
-    mem_free(domain);
-}
-
 static void domains_free(struct list *domains)
 {
-    LIST_EACH(it, next, domains)
-        domain_free(container_of(it, struct sync_domain, item));
+    LIST_EACH_OF(struct sync_domain, domain, domains, item) {
+        list_remove(&domain->item);
+        json_decref(domain->skips);
+        json_decref(domain->held_locks);
+        mem_free(domain);
+    }
 }
 
 struct scan {

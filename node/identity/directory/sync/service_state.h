@@ -55,7 +55,6 @@ struct sync_job *sync_job_add(struct directory_sync *d, json_t *request);
 void sync_scheduler_wake(struct directory_sync *d);
 /* Adds stale syncs and held removals. Takes the lock. */
 void directory_sync_problems(struct directory_sync *d, struct conditions *problems);
-struct sync_domain *sync_domain_find(struct directory_sync *d, const char *name);
 
 /* report.c */
 void sync_metrics_register(struct directory_sync *d, struct metrics *m);

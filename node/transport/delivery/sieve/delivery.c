@@ -107,11 +107,6 @@ static int outcome(const struct sieve_delivery *d)
     return is_known ? d->status : ERR_UNAVAILABLE;
 }
 
-static void finish(struct sieve_delivery *d)
-{
-    d->done(d->config.arg, outcome(d));
-}
-
 /* ---- replicating new bodies ---- */
 
 static void put_done(struct task *t)
@@ -121,7 +116,7 @@ static void put_done(struct task *t)
     if (b->put.status)
         d->status = b->put.status;
     if (--d->puts == 0)
-        finish(d);
+        d->done(d->config.arg, outcome(d));
 }
 
 static void put_begin(struct sieve_delivery *d, struct plan_body *b)
@@ -210,7 +205,7 @@ static void turn_done(struct task *t)
     if (d->job.dropped)
         d->status = ERR_CANCELED;
     if (!plan_continue(d))
-        finish(d);
+        d->done(d->config.arg, outcome(d));
 }
 
 int sieve_delivery_plan(struct sieve_delivery *d, unsigned first, unsigned count, sieve_delivery_done *done)

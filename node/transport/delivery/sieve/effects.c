@@ -112,9 +112,8 @@ void effects_body_set(struct sieve_delivery *d, struct visit *v, const struct pl
         effects_keep(d, v, keep_text(d, v, body));
     }
     Merlion__SieveEffects *e = v->effects;
-    if (!e->fallback) {
+    if (!e->fallback)
         e->fallback = PROTO_NEW(&d->arena, SieveStore, sieve_store);
-    }
     for (size_t i = 0; i <= e->n_stores; i++) {
         Merlion__SieveStore *s = i < e->n_stores ? e->stores[i] : e->fallback;
         s->body = s->body ? s->body : body->number;

@@ -41,12 +41,11 @@ static bool is_reported(const struct sieve_delivery *d, const struct visit *v, e
 static Merlion__SieveKey *key_make(struct sieve_delivery *d, const struct visit *v, enum sieve_position position,
                                    const char *kind)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_printf(&text, "%s notice %d ", kind, (int)position);
     if (owner_of(position) == OWNER_DOMAIN)
         buf_append_slice(&text, address_domain(v->user));
     struct body_hash hash = body_hash_of(buf_slice(&text));
-    buf_close(&text);
     return effects_key(&d->arena, hash.b, INTERVAL_SECONDS);
 }
 
@@ -103,7 +102,7 @@ void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct si
     enum sieve_position position = d->evaluation.sequence.positions[origin->stage];
     enum owner owner = owner_of(position);
     struct sieve_mail mail = {0};
-    struct buf to = {0}, text = {0};
+    AUTO_BUF to = {}, text = {};
     if (is_reported(d, v, position))
         return;
     v->reported |= 1U << position;
@@ -119,7 +118,5 @@ void error_notice_add(struct sieve_delivery *d, struct visit *v, const struct si
     mail_write(d, owner, buf_slice(&to), &text, &mail);
     send_once(d, v, owner == OWNER_USER ? v->account : 0, arena_copy(&d->arena, buf_slice(&to)), &mail,
               key_make(d, v, position, fault ? "error" : "target"));
-    buf_close(&text);
-    buf_close(&to);
     buf_close(&mail.text);
 }

@@ -17,6 +17,7 @@
 #include "protocol/sieve/compose.h"
 #include "protocol/smtp/submit.h"
 #include "protocol/smtp/trace.h"
+#include "store/binary.h"
 #include "store/domain_limits.h"
 #include "store/domains.h"
 #include "store/lists.h"
@@ -199,10 +200,8 @@ static void visits_add(struct sieve_delivery *d, struct visit *v, const struct o
 static Merlion__SieveSend *send_add(struct sieve_delivery *d, struct visit *v, const struct outgoing *o)
 {
     const struct recipients *r = d->recipients;
-    Merlion__SieveSend *send = arena_alloc(&d->arena, sizeof *send);
-    Merlion__Deliver *deliver = arena_alloc(&d->arena, sizeof *deliver);
-    merlion__sieve_send__init(send);
-    merlion__deliver__init(deliver);
+    Merlion__SieveSend *send = PROTO_NEW(&d->arena, SieveSend, sieve_send);
+    Merlion__Deliver *deliver = PROTO_NEW(&d->arena, Deliver, deliver);
     deliver->sender = arena_str(&d->arena, o->sender);
     deliver->internal_ms = d->config.write->messages[0].internal_ms;
     deliver->n_accounts = r->account_n;

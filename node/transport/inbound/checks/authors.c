@@ -6,8 +6,6 @@
 #include "protocol/mime/address.h"
 #include "protocol/mime/text.h"
 
-#include <ctype.h>
-
 enum { AUTHORS_MAX = 32 };
 
 /* "example.com..." and "example.com\" have no policy, and readers take them for one that has. */
@@ -16,10 +14,7 @@ static bool is_domain(const char *name)
     size_t n = strlen(name);
     if (name[0] == '[') /* an address */
         return true;
-    for (size_t i = 0; i < n; i++)
-        if (!isalnum((uint8_t)name[i]) && !strchr("-_.", name[i]))
-            return false;
-    return n > 0 && n <= DMARC_NAME_MAX && !strstr(name, "..");
+    return slice_is_alnum(slice_str(name), "-_.") && n > 0 && n <= DMARC_NAME_MAX && !strstr(name, "..");
 }
 
 static bool author_take(void *arg, const struct mime_address *a)

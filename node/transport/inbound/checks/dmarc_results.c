@@ -8,9 +8,7 @@
 bool checks_dmarc_reports_enabled(struct services *s)
 {
     AUTO_VIEW v = nullptr;
-    if (store_view_open(s->store, &v))
-        return false;
-    return setting_equals(v, SETTING_CHECK_DMARC_REPORTS, "yes");
+    return store_view_open(s->store, &v) == 0 && setting_equals(v, SETTING_CHECK_DMARC_REPORTS, "yes");
 }
 
 struct dmarc_tally *checks_dmarc_tally(struct checks *c)
@@ -37,9 +35,8 @@ static bool is_trusted(const struct run *r)
     const struct sender_identity sender = {
         .client = k->client, .envelope = k->sender, .envelope_authenticated = k->sender_authenticated, .forged = true};
     AUTO_VIEW v = nullptr;
-    if (store_view_open(r->all->services->store, &v) != 0)
-        return false;
-    return sender_is_allowed_by_any(v, &sender, k->recipients, k->recipient_n);
+    return store_view_open(r->all->services->store, &v) == 0 &&
+           sender_is_allowed_by_any(v, &sender, k->recipients, k->recipient_n);
 }
 
 static void disposition_set(const struct run *r, enum check_verdict applied, struct dmarc_evaluation *e)

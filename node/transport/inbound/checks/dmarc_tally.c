@@ -1,10 +1,8 @@
 #include "node/transport/inbound/checks/dmarc_tally.h"
 
+#include "base/auto.h"
 #include "base/hash.h"
-#include "base/mem.h"
 #include "protocol/smtp/tls_report.h"
-
-#include <pthread.h>
 
 enum { BUCKETS = 4096 };
 
@@ -68,7 +66,7 @@ void dmarc_tally_add(struct dmarc_tally *t, struct slice row)
 {
     struct bucket *b = bucket_of(t, row);
     size_t bytes = sizeof(struct row) + row.n;
-    pthread_mutex_lock(&t->lock);
+    AUTO_LOCK(&t->lock);
     struct row *r = b->rows;
     while (r && !slice_eq(slice_make(r->text, r->n), row))
         r = r->next;
@@ -84,7 +82,6 @@ void dmarc_tally_add(struct dmarc_tally *t, struct slice row)
         b->bytes += bytes;
         t->bytes += bytes;
     }
-    pthread_mutex_unlock(&t->lock);
 }
 
 bool dmarc_tally_take(struct dmarc_tally *t, size_t most, struct buf *rows)
@@ -103,17 +100,14 @@ bool dmarc_tally_take(struct dmarc_tally *t, size_t most, struct buf *rows)
 
 bool dmarc_tally_is_filling(struct dmarc_tally *t)
 {
-    pthread_mutex_lock(&t->lock);
-    bool filling = t->bytes > DMARC_TALLY_BYTES_MAX / 2;
-    pthread_mutex_unlock(&t->lock);
-    return filling;
+    AUTO_LOCK(&t->lock);
+    return t->bytes > DMARC_TALLY_BYTES_MAX / 2;
 }
 
 uint64_t dmarc_tally_dropped(struct dmarc_tally *t)
 {
-    pthread_mutex_lock(&t->lock);
+    AUTO_LOCK(&t->lock);
     uint64_t dropped = t->dropped;
     t->dropped = 0;
-    pthread_mutex_unlock(&t->lock);
     return dropped;
 }

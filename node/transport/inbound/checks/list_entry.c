@@ -110,17 +110,12 @@ const char *list_entry_judge(const struct list_entry *e, const struct dns_answer
 
 /* ---- the name ---- */
 
-static struct slice without_root(struct slice zone)
-{
-    return slice_first(zone, zone.n - (zone.p[zone.n - 1] == '.'));
-}
-
 /* All labels but the last two, each with its dot. */
 static struct slice subdomain(struct slice zone)
 {
     unsigned dots = 0;
 
-    for (size_t n = without_root(zone).n; n > 0; n--)
+    for (size_t n = zone.n - (zone.p[zone.n - 1] == '.'); n > 0; n--) /* without the root */
         if (zone.p[n - 1] == '.' && ++dots == 2)
             return slice_first(zone, n);
     return slice_first(zone, 0);

@@ -73,11 +73,10 @@ static void words_got(struct ask *q, const struct dns_answer *a)
 {
     struct run *r = q->run;
     struct listing *g = listing_of(r, q);
-    struct buf text = {0};
+    AUTO_BUF text = {};
     g->listed = true;
     list_entry_redact(&g->entry, slice_str(a->result == DNS_FOUND && a->n ? a->texts : ""), &text);
     snprintf(g->words, sizeof g->words, "%s", buf_terminate(&text));
-    buf_close(&text);
     run_part_end(r);
 }
 

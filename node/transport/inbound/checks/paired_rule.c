@@ -19,8 +19,7 @@ static bool exception_write(void *out, struct slice pattern)
 static void rule_write(struct store_view *v, struct slice domain, struct buf *out)
 {
     struct old_server old = {0};
-    struct err_detail ignored;
-    (void)old_server_parse(store_old_server(v, domain), &old, &ignored);
+    (void)old_server_parse(store_old_server(v, domain), &old, nullptr);
     buf_put_u8(out, (uint8_t)spoofing_action_find(v, domain));
     buf_put_bytes(out, slice_str(old.host));
     (void)spoofing_is_excepted(v, domain, exception_write, out);

@@ -1,11 +1,11 @@
 #include "node/transport/inbound/checks/private_clients.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/inside.h"
 #include "node/transport/inbound/checks/internal.h"
 #include "replication/condition.h"
 
-#include <pthread.h>
 #include <stdio.h>
 
 constexpr int REMEMBERED_MAX = 4;
@@ -26,14 +26,13 @@ bool client_is_private(const char *address)
 /* A new address replaces the one that has been silent for longest. */
 void private_client_note(const char *address)
 {
-    pthread_mutex_lock(&lock);
+    AUTO_LOCK(&lock);
     struct remembered *slot = remembered;
     for (struct remembered *r = remembered; r < remembered + REMEMBERED_MAX && strcmp(slot->address, address) != 0; r++)
         if (strcmp(r->address, address) == 0 || r->until_ms < slot->until_ms)
             slot = r;
     (void)snprintf(slot->address, sizeof slot->address, "%s", address);
     slot->until_ms = clock_steady_ms() + REMEMBER_MS;
-    pthread_mutex_unlock(&lock);
 }
 
 void private_clients_report(struct services *s, struct conditions *out)

@@ -12,11 +12,6 @@ const char *const dmarc_result_names[] = {[DMARC_NONE] = "none",
                                           [DMARC_PERMERROR] = "permerror"};
 enum { SIGNATURE_SHOWN = 8 /* octets of b=, which tell signatures apart (RFC 6008) */ };
 
-static const char *algorithm(enum sign_kind k)
-{
-    return k == SIGN_RSA ? "rsa-sha256" : "ed25519-sha256";
-}
-
 /* The first octets of b=, as they stand there. */
 static struct slice signature_begin(const struct dkim_signature *s)
 {
@@ -48,7 +43,7 @@ static void signature_report(const struct run *r, unsigned i, struct buf *out)
         results_property_write("header.s", s->selector, out);
     if (s->broken != DKIM_PASS)
         return;
-    results_property_write("header.a", slice_str(algorithm(s->kind)), out);
+    results_property_write("header.a", slice_str(s->kind == SIGN_RSA ? "rsa-sha256" : "ed25519-sha256"), out);
     results_property_write("header.b", signature_begin(s), out);
 }
 
@@ -129,13 +124,12 @@ void report_refusal(const struct run *r, char out[CHECK_TEXT_MAX])
     if (r->signature_n)
         snprintf(dkim, sizeof dkim, "DKIM %s for %.*s%s%s", report_dkim(r), (int)slice_first(d, 60).n,
                  (const char *)d.p, r->signed_by[best].why[0] ? ": " : "", r->signed_by[best].why);
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_printf(&text,
                "DMARC: the policy of %.80s rejects unauthenticated mail. Sign with DKIM for %.80s, or pass SPF with an "
                "envelope sender in that domain. Found: SPF %s for %.60s, %s",
                r->policy_of, r->author, spf_result_names[r->spf_result], spf_domain(r->spf), dkim);
     slice_copy(out, CHECK_TEXT_MAX, buf_slice(&text));
-    buf_close(&text);
     for (char *p = out; *p; p++)
         if (*p < ' ' || *p > '~')
             *p = '?';

@@ -61,9 +61,7 @@ bool setting_networks_have(struct slice list, const char *client)
 bool checks_lists_as_trusted(struct services *s, const char *address)
 {
     AUTO_VIEW v = nullptr;
-    if (store_view_open(s->store, &v))
-        return false;
-    return networks_have(setting_value(v, SETTING_CHECK_TRUSTED), address, false);
+    return store_view_open(s->store, &v) == 0 && networks_have(setting_value(v, SETTING_CHECK_TRUSTED), address, false);
 }
 
 struct slice checks_gateway_id(struct services *s, struct arena *a, struct slice address)
@@ -90,9 +88,7 @@ bool checks_wanted(struct services *s, const char *client)
 static bool is_set(struct services *s, enum setting_id id, const char *value)
 {
     AUTO_VIEW v = nullptr;
-    if (store_view_open(s->store, &v))
-        return false;
-    return setting_equals(v, id, value);
+    return store_view_open(s->store, &v) == 0 && setting_equals(v, id, value);
 }
 
 bool checks_wanted_of_users(struct services *s)
@@ -102,11 +98,10 @@ bool checks_wanted_of_users(struct services *s)
 
 unsigned checks_stop_after(struct services *s)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (store_view_open(s->store, &v))
         return 0;
     uint64_t n = setting_number(v, SETTING_FILTER_STOP_AFTER, CHECK_STOP_MAX);
-    store_view_close(&v);
     return (unsigned)n;
 }
 

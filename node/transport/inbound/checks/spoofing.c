@@ -7,7 +7,6 @@
 #include "node/transport/inbound/checks/paired_rule.h"
 #include "node/transport/outbound/queue/plan/old_server.h"
 #include "node/pairing/routes.h"
-#include "node/core/runtime/address.h"
 #include "node/transport/senders/match.h"
 #include "node/transport/senders/spoofing.h"
 #include "protocol/mime/address.h"
@@ -87,12 +86,11 @@ static void action_raise(struct search *s, enum spoofing_action action, struct s
 static void local_judge(struct search *s, struct slice domain)
 {
     struct old_server old = {0};
-    struct err_detail ignored;
     enum spoofing_action action = spoofing_action_find(s->view, domain);
     if (action <= s->action || is_genuine(s->run, domain) ||
         spoofing_is_excepted(s->view, domain, exception_matches, s->run))
         return;
-    (void)old_server_parse(store_old_server(s->view, domain), &old, &ignored);
+    (void)old_server_parse(store_old_server(s->view, domain), &old, nullptr);
     action_raise(s, action, domain, slice_str(old.host));
 }
 
@@ -168,7 +166,7 @@ static void header_judge(struct search *s)
 {
     const struct run *r = s->run;
     struct header_field field;
-    struct buf line = {0};
+    AUTO_BUF line = {};
     for (size_t at = 0; s->name_n <= NAMES_MAX && header_next(r->check->header, &at, &field);) {
         if (!slice_ieq(field.name, SLICE_LITERAL("From")) &&
             (r->author[0] || !slice_ieq(field.name, SLICE_LITERAL("Sender"))))
@@ -179,7 +177,6 @@ static void header_judge(struct search *s)
         if (r->authors_unclear || !r->author[0])
             text_judge(s, buf_slice(&line));
     }
-    buf_close(&line);
     if (!r->author[0])
         name_judge(s, domain_part(slice_str(r->check->sender)));
     /* The names that were not looked up may be those of the recipients' colleagues. */

@@ -1,6 +1,7 @@
 #include "node/transport/inbound/filter/answer.h"
 
 #include "base/err.h"
+#include "base/json.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -74,13 +75,13 @@ static void field_add(struct filter_answer *a, const char *name, const char *val
 /* "value", {"value": "value", …}, or a list of them */
 static void added_read(struct filter_answer *a, const char *name, const json_t *value)
 {
-    size_t i;
-    const json_t *one;
     if (json_is_string(value))
         field_add(a, name, json_string_value(value));
     else if (json_is_object(value))
         field_add(a, name, json_string_value(json_object_get(value, "value")));
-    json_array_foreach(value, i, one) if (!json_is_array(one)) added_read(a, name, one);
+    JSON_EACH(one, value)
+        if (!json_is_array(one))
+            added_read(a, name, one);
 }
 
 static void removed_add(struct filter_answer *a, const char *name, const json_t *which)
@@ -95,11 +96,10 @@ static void removed_add(struct filter_answer *a, const char *name, const json_t 
 
 static void removed_read(struct filter_answer *a, const char *name, const json_t *which)
 {
-    size_t i;
-    const json_t *one;
     if (!json_is_array(which))
         removed_add(a, name, which);
-    json_array_foreach(which, i, one) removed_add(a, name, one);
+    JSON_EACH(one, which)
+        removed_add(a, name, one);
 }
 
 /* ---- what it says ---- */

@@ -1,8 +1,6 @@
 #include "node/transport/inbound/filter/lessons.h"
 
-#include "base/mem.h"
-
-#include <pthread.h>
+#include "base/auto.h"
 
 enum { SLOTS = LESSONS_MAX, ACCOUNTS = 1 << 16, DAY_MS = 24 * 3600 * 1000, NONE = UINT16_MAX };
 
@@ -97,21 +95,18 @@ static bool add(struct lessons *l, const struct lesson *lesson, int64_t now_ms)
 
 bool lessons_add(struct lessons *l, const struct lesson *lesson, int64_t now_ms)
 {
-    pthread_mutex_lock(&l->lock);
-    bool all = add(l, lesson, now_ms);
-    pthread_mutex_unlock(&l->lock);
-    return all;
+    AUTO_LOCK(&l->lock);
+    return add(l, lesson, now_ms);
 }
 
 bool lessons_take(struct lessons *l, struct lesson *out)
 {
-    pthread_mutex_lock(&l->lock);
+    AUTO_LOCK(&l->lock);
     bool has = l->n > 0;
     if (has) {
         *out = l->at[l->first];
         first_drop(l);
     }
-    pthread_mutex_unlock(&l->lock);
     return has;
 }
 
@@ -119,8 +114,6 @@ bool lessons_return(struct lessons *l, struct lesson *lesson)
 {
     if (++lesson->tries == LESSON_TRIES)
         return false;
-    pthread_mutex_lock(&l->lock);
-    bool kept = find(l, &lesson->hash) || !append(l, lesson);
-    pthread_mutex_unlock(&l->lock);
-    return kept;
+    AUTO_LOCK(&l->lock);
+    return find(l, &lesson->hash) || !append(l, lesson);
 }

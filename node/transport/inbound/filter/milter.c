@@ -60,10 +60,9 @@ static void call_end(struct milter_call *c, int status)
     c->ended = true;
     c->status = status;
     if (c->stream) {
-        struct buf quit = {0};
+        AUTO_BUF quit = {};
         milter_quit_write(&quit);
         stream_write(c->stream, buf_slice(&quit));
-        buf_close(&quit);
         stream_close(c->stream, status ? 0 : QUIT_MS);
     }
     c->stream = NULL;
@@ -243,7 +242,7 @@ static int64_t patience_ms(const struct milter_call *c)
 
 static void tell(struct milter_call *c)
 {
-    struct buf data = {0}, out = {0};
+    AUTO_BUF data = {}, out = {};
     if (has_macros(c->stage)) {
         macros_put(c, &data);
         milter_macros_write(&out, c->stage, buf_slice(&data));
@@ -252,8 +251,6 @@ static void tell(struct milter_call *c)
     data_put(c, &data);
     milter_stage_write(&out, c->stage, buf_slice(&data));
     stream_write(c->stream, buf_slice(&out));
-    buf_close(&data);
-    buf_close(&out);
     c->at++;
     c->waits = c->stage == MILTER_END || milter_is_answered(&c->options, c->stage);
     c->until_ms = clock_steady_ms() + patience_ms(c);
@@ -400,10 +397,9 @@ static void drained(void *arg)
 static void connected(void *arg)
 {
     struct milter_call *c = arg;
-    struct buf out = {0};
+    AUTO_BUF out = {};
     milter_negotiate_write(&out);
     stream_write(c->stream, buf_slice(&out));
-    buf_close(&out);
     c->waits = true;
 }
 

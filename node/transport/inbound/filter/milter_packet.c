@@ -210,7 +210,7 @@ int milter_header_change(const struct milter_packet *p, struct buf *header)
         data = slice_from(data, 4);
     }
     const char *name = text_take(&data), *value = text_take(&data);
-    struct buf field = {0};
+    AUTO_BUF field = {};
     if (!name || !value || buf_len(header) > MILTER_HEADER_MAX || !filter_field_write(name, value, &field))
         return ERR_PROTOCOL;
     bool changes = p->letter == 'm';
@@ -222,6 +222,5 @@ int milter_header_change(const struct milter_packet *p, struct buf *header)
         at.at += 2;
     }
     splice(header, at.at, changes ? at.n : 0, buf_slice(&field));
-    buf_close(&field);
     return 0;
 }

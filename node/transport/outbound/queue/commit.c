@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "store/command_of.h"
 
 enum {
     RETRY_MS = 200,
@@ -64,12 +65,10 @@ static bool lease_is_lost(const struct commits *all, struct store_view *v, const
 /* Nobody took them: again, unless the leases are known to be gone (or the first try came through after all). */
 static void sent_return(struct commits *all, int status)
 {
-    struct store_view *v = NULL;
+    AUTO_VIEW v = nullptr;
     unsigned n = 0;
-    if (store_view_open(all->ground->services->store, &v))
-        v = NULL;
-    LIST_EACH(it, tmp, &all->sent) {
-        struct commit *c = container_of(it, struct commit, place);
+    (void)store_view_open(all->ground->services->store, &v);
+    LIST_EACH_OF(struct commit, c, &all->sent, place) {
         list_remove(&c->place);
         if (v && lease_is_lost(all, v, c, 0)) {
             all->events->lost(c);
@@ -78,8 +77,6 @@ static void sent_return(struct commits *all, int status)
             n++;
         }
     }
-    if (v)
-        store_view_close(&v);
     log_event(LOG_WARN, "outcomes are not committed yet", LOG_E("code", status), LOG_U("legs", n));
     uv_timer_start(&all->timer, gathered, RETRY_MS, 0);
 }
@@ -89,8 +86,7 @@ static void sent_return(struct commits *all, int status)
  * again at once. */
 static void sent_refused(struct commits *all, int status, const char *why)
 {
-    LIST_EACH(it, tmp, &all->sent) {
-        struct commit *c = container_of(it, struct commit, place);
+    LIST_EACH_OF(struct commit, c, &all->sent, place) {
         bool more = !c->alone || c->outcome->n_notices > 0;
         log_event(LOG_ERROR, "outcome is refused", LOG_U("item", c->outcome->item), LOG_U("leg", c->outcome->leg),
                   LOG_E("code", status), LOG_S("why", why), LOG_S("alone", c->alone ? "yes" : "no"),
@@ -110,24 +106,21 @@ static void sent_refused(struct commits *all, int status, const char *why)
 
 void commits_tick(struct commits *all)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     if (list_empty(&all->refused) || store_view_open(all->ground->services->store, &v))
         return;
-    LIST_EACH(it, tmp, &all->refused) {
-        struct commit *c = container_of(it, struct commit, place);
+    LIST_EACH_OF(struct commit, c, &all->refused, place) {
         if (lease_is_lost(all, v, c, ground_time_ms(all->ground))) {
             list_remove(&c->place);
             all->events->lost(c);
         }
     }
-    store_view_close(&v);
 }
 
 static void sent_committed(struct commits *all, uint64_t voters, const Merlion__Result *r)
 {
     size_t i = 0;
-    LIST_EACH(it, tmp, &all->sent) {
-        struct commit *c = container_of(it, struct commit, place);
+    LIST_EACH_OF(struct commit, c, &all->sent, place) {
         if (i < r->n_account_status && r->account_status[i])
             log_event(LOG_WARN, "outcome came too late", LOG_U("item", c->outcome->item), LOG_U("leg", c->outcome->leg),
                       LOG_E("code", r->account_status[i]));
@@ -157,8 +150,7 @@ static void answered(struct queue_command *command, int status, const Merlion__R
 static size_t take(struct commits *all, Merlion__QueueLegOutcome *legs[QUEUE_GRANTS_MAX])
 {
     size_t n = 0, bytes = 0;
-    LIST_EACH(it, tmp, &all->gathering) {
-        struct commit *c = container_of(it, struct commit, place);
+    LIST_EACH_OF(struct commit, c, &all->gathering, place) {
         bytes += c->bytes;
         if (n == QUEUE_GRANTS_MAX || (n > 0 && (c->alone || bytes > BYTES_MAX)))
             break;
@@ -176,15 +168,13 @@ static void flush(struct commits *all)
 {
     if (all->command.busy || all->ground->stopped || list_empty(&all->gathering))
         return;
-    Merlion__Command m = MERLION__COMMAND__INIT;
     Merlion__QueueOutcome o = MERLION__QUEUE_OUTCOME__INIT;
     Merlion__QueueHolder holder = queue_command_holder(all->ground);
     Merlion__QueueLegOutcome *legs[QUEUE_GRANTS_MAX];
     o.holder = &holder;
     o.legs = legs;
     o.n_legs = take(all, legs);
-    m.op_case = MERLION__COMMAND__OP_QUEUE_OUTCOME;
-    m.queue_outcome = &o;
+    Merlion__Command m = COMMAND_OF(QUEUE_OUTCOME, queue_outcome, &o);
     queue_command_send(&all->command, all->ground, &m, answered);
 }
 
@@ -196,8 +186,7 @@ void commits_open(struct commits *all, struct ground *g, const struct commit_eve
     list_init(&all->gathering);
     list_init(&all->sent);
     list_init(&all->refused);
-    uv_timer_init(&g->loop.uv, &all->timer);
-    all->timer.data = all;
+    loop_timer_init(&g->loop.uv, &all->timer, all);
 }
 
 void commits_close(struct commits *all)

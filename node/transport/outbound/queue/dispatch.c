@@ -22,11 +22,9 @@ static struct list *leg_bucket(struct dispatch *d, uint64_t item, uint32_t leg)
 
 bool dispatch_knows(struct dispatch *d, uint64_t item, uint32_t leg)
 {
-    LIST_EACH(it, tmp, leg_bucket(d, item, leg)) {
-        struct leg *l = container_of(it, struct leg, bucket);
+    LIST_EACH_OF(struct leg, l, leg_bucket(d, item, leg), bucket)
         if (l->item == item && l->leg == leg)
             return true;
-    }
     return false;
 }
 
@@ -170,11 +168,9 @@ void dispatch_tick_slow(struct dispatch *d)
     deliveries_tick_slow(&d->deliveries);
     commits_tick(&d->commits);
     for (unsigned i = 0; i < DISPATCH_TABLE; i++)
-        LIST_EACH(it, tmp, &d->legs[i]) {
-            struct leg *l = container_of(it, struct leg, bucket);
+        LIST_EACH_OF(struct leg, l, &d->legs[i], bucket)
             if (l->delivery && delivery_cut_overdue(l->delivery))
                 break; /* the list may be another now */
-        }
 }
 
 /* ---- the end ---- */
@@ -190,11 +186,9 @@ static void leg_cut(struct leg *l)
 void dispatch_drain(struct dispatch *d)
 {
     for (unsigned i = 0; i < DISPATCH_TABLE; i++)
-        LIST_EACH(it, tmp, &d->legs[i]) {
-            struct leg *l = container_of(it, struct leg, bucket);
+        LIST_EACH_OF(struct leg, l, &d->legs[i], bucket)
             if (!l->delivery || delivery_is_parked(l->delivery))
                 leg_cut(l);
-        }
     pool_close(&d->deliveries.pool);
 }
 

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "node/transport/outbound/queue/affinity.h"
 #include "node/transport/outbound/queue/deliver/caps.h"
+#include "store/command_of.h"
 #include "store/submission.h"
 
 enum {
@@ -42,8 +43,7 @@ static void wants_free(struct leases *x)
         queue_room_sender_give(&x->ground->plan.room, x->wants[i].sender, x->wants[i].sent);
         mem_free(x->wants[i].destination);
     }
-    mem_free(x->wants);
-    x->wants = NULL;
+    mem_free(PTR_TAKE(x->wants));
     x->want_n = 0;
 }
 
@@ -126,8 +126,7 @@ static bool look_at(void *arg, const struct store_queue_destination *d)
 /* From where the last look ended, or from the earliest. */
 static void look_through(struct leases *x, struct look *l)
 {
-    char *from = x->look_name;
-    x->look_name = NULL;
+    char *from = PTR_TAKE(x->look_name);
     if (from)
         store_queue_due_from(l->v, x->look_ms, slice_str(from), INT64_MAX, look_at, l);
     else
@@ -194,7 +193,6 @@ static void answered(struct queue_command *c, int status, const Merlion__Result 
 
 static void lease_send(struct leases *x)
 {
-    Merlion__Command m = MERLION__COMMAND__INIT;
     Merlion__QueueLease lease = MERLION__QUEUE_LEASE__INIT;
     Merlion__QueueHolder holder = queue_command_holder(x->ground);
     Merlion__QueueWant want[WANTS_MAX], *wants[WANTS_MAX];
@@ -210,8 +208,7 @@ static void lease_send(struct leases *x)
         want[i].max = x->wants[i].taken;
         wants[lease.n_wants++] = &want[i];
     }
-    m.op_case = MERLION__COMMAND__OP_QUEUE_LEASE;
-    m.queue_lease = &lease;
+    Merlion__Command m = COMMAND_OF(QUEUE_LEASE, queue_lease, &lease);
     queue_command_send(&x->command, x->ground, &m, answered);
 }
 
@@ -289,8 +286,7 @@ void leases_open(struct leases *x, struct dispatch *d)
     *x = (struct leases){.ground = d->ground, .dispatch = d, .next_due_ms = INT64_MAX};
     d->room = room_came;
     d->arg = x;
-    uv_timer_init(&d->ground->loop.uv, &x->timer);
-    x->timer.data = x;
+    loop_timer_init(&d->ground->loop.uv, &x->timer, x);
 }
 
 void leases_close(struct leases *x)

@@ -1,6 +1,8 @@
 #include "node/transport/outbound/queue/pledges.h"
 
 #include "base/clock.h"
+#include "store/binary.h"
+#include "store/command_of.h"
 
 #include <stdio.h>
 
@@ -31,7 +33,7 @@ static bool value_read(struct slice value, int64_t *until_s_r, struct slice *id_
 static bool recall(void *arg, const char *domain, struct policy_memory *m)
 {
     struct pledges *k = arg;
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice value, id, text;
     char name[NAME_MAX_N];
     int64_t until_s;
@@ -44,7 +46,6 @@ static bool recall(void *arg, const char *domain, struct policy_memory *m)
         snprintf(m->id, sizeof m->id, "%.*s", (int)id.n, (const char *)id.p);
         buf_append_slice(&m->text, text);
     }
-    store_view_close(&v);
     return found && m->left_ms > 0;
 }
 
@@ -53,17 +54,14 @@ static bool recall(void *arg, const char *domain, struct policy_memory *m)
 /* What gets lost is only missing until the policy is fetched anew. */
 static void settings_send(struct pledges *k, Merlion__Settings *op)
 {
-    Merlion__Command m = MERLION__COMMAND__INIT;
-    m.op_case = MERLION__COMMAND__OP_SETTINGS;
-    m.settings = op;
+    Merlion__Command m = COMMAND_OF(SETTINGS, settings, op);
     if (op->n_set)
         queue_command_send(&k->command, k->ground, &m, NULL);
 }
 
 static Merlion__Setting *setting_add(Merlion__Settings *op, struct arena *a, struct slice name)
 {
-    Merlion__Setting *one = op->set[op->n_set++] = arena_alloc(a, sizeof *one);
-    merlion__setting__init(one);
+    Merlion__Setting *one = op->set[op->n_set++] = PROTO_NEW(a, Setting, setting);
     one->name = arena_str(a, name);
     return one;
 }
@@ -71,20 +69,18 @@ static Merlion__Setting *setting_add(Merlion__Settings *op, struct arena *a, str
 static void policy_add(struct pledges *k, Merlion__Settings *op, struct arena *a, const char *domain,
                        const struct policy_memory *m)
 {
-    struct buf value = {0};
+    AUTO_BUF value = {};
     char name[NAME_MAX_N];
     snprintf(name, sizeof name, PLEDGES_PREFIX "%s", domain);
     buf_printf(&value, "%lld %s\n", (long long)((ground_clock_ms(k->ground) + m->left_ms) / 1000), m->id);
     buf_append_slice(&value, buf_slice(&m->text));
-    struct slice kept = arena_copy(a, buf_slice(&value));
-    setting_add(op, a, slice_str(name))->value = (ProtobufCBinaryData){kept.n, (uint8_t *)(uintptr_t)kept.p};
-    buf_close(&value);
+    setting_add(op, a, slice_str(name))->value = binary_copy(a, buf_slice(&value));
 }
 
 /* One that is not enforced any more takes the older one's place. */
 static void policy_remove(struct pledges *k, Merlion__Settings *op, struct arena *a, const char *domain)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct slice value;
     char name[NAME_MAX_N];
     snprintf(name, sizeof name, PLEDGES_PREFIX "%s", domain);
@@ -92,12 +88,11 @@ static void policy_remove(struct pledges *k, Merlion__Settings *op, struct arena
         return;
     if (store_setting_get(v, slice_str(name), &value) == 0)
         setting_add(op, a, slice_str(name));
-    store_view_close(&v);
 }
 
 static void keep(struct pledges *k)
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     Merlion__Settings op = MERLION__SETTINGS__INIT;
     struct policy_memory m = {.left_ms = 0};
     char domain[DNS_NAME_MAX + 16];
@@ -112,7 +107,6 @@ static void keep(struct pledges *k)
     k->n += (unsigned)op.n_set;
     settings_send(k, &op);
     buf_close(&m.text);
-    arena_close(&a);
 }
 
 /* ---- and away ---- */

@@ -15,7 +15,7 @@ static void assignments_add(struct store_view *v, const struct routes *r, struct
 {
     const struct route_pool_line *line;
     struct attribute_owner owner;
-    json_t *seen = json_object();
+    json_auto_t *seen = json_object();
     for (unsigned i = 0; set->n_changes < ATTRIBUTE_CHANGES_MAX && (line = route_pool_line(r, i)); i++) {
         if (!strchr(line->key, '@') || !pool_old_line_owner(v, r, a, line->key, &owner) ||
             attribute_value(v, owner, POOL_ATTRIBUTE).n > 0)
@@ -25,7 +25,6 @@ static void assignments_add(struct store_view *v, const struct routes *r, struct
             attributes_command_add(a, set, owner, SLICE_LITERAL(POOL_ATTRIBUTE), slice_str(line->pool));
         json_object_setn_new_nocheck(seen, (const char *)key.p, key.n, json_true());
     }
-    json_decref(seen);
 }
 
 /* False: nothing is to be converted. */
@@ -51,7 +50,7 @@ int pool_migration_run(struct background_job *job)
 {
     struct store_view *v;
     struct setting_command step;
-    struct arena a = {};
+    AUTO_ARENA a = {};
     struct waiter w;
     struct proposal p;
     int rc = store_view_open(job->services->store, &v);
@@ -65,6 +64,5 @@ int pool_migration_run(struct background_job *job)
         rc = proposal_end(&p, nullptr);
         job->rest_ms = rc == 0 ? 0 : job->rest_ms;
     }
-    arena_close(&a);
     return rc;
 }

@@ -31,8 +31,7 @@ static void report_take(struct pool_watch *w, uint64_t member, struct slice addr
             slot = r;
     slot->member = member;
     slot->at_ms = clock_steady_ms();
-    buf_clear(&slot->addresses);
-    buf_append_slice(&slot->addresses, addresses);
+    buf_set(&slot->addresses, addresses);
 }
 
 static void announced(void *watch, struct asked *a)
@@ -44,13 +43,12 @@ static void announced(void *watch, struct asked *a)
 static void announce(struct pool_watch *w, struct background_job *job, const struct routes *r, struct slice name)
 {
     const struct route_pool_line *line;
-    struct buf usable = {};
+    AUTO_BUF usable = {};
     for (unsigned i = 0; queue_sends(job->services->queue) && (line = route_pool_line(r, i)); i++)
         if (pool_address_is_here(line, name))
             buf_printf(&usable, "%s ", line->key);
     questions_announce(w->questions, QUESTION_POOLS, buf_slice(&usable));
     report_take(w, job->now.id, buf_slice(&usable));
-    buf_close(&usable);
 }
 
 static json_t *member_of(json_t *object, struct slice key)
@@ -93,7 +91,7 @@ static json_t *pools_collect(const struct pool_watch *w, const struct routes *r)
 /* One condition for all pools that exactly so many nodes can use. */
 static void pools_report(json_t *pools, size_t nodes, enum condition_code code, struct conditions *out)
 {
-    struct buf text = {};
+    AUTO_BUF text = {};
     JSON_EACH_MEMBER(name, pool, pools) {
         if (json_object_size(json_object_get(pool, "nodes")) != nodes)
             continue;
@@ -105,7 +103,6 @@ static void pools_report(json_t *pools, size_t nodes, enum condition_code code, 
     }
     if (buf_len(&text) > 0)
         condition_add_for(out, code, "cluster", "%.*s", (int)buf_len(&text), (const char *)buf_slice(&text).p);
-    buf_close(&text);
 }
 
 static bool member_count(void *count, const struct store_member *m)
@@ -120,7 +117,7 @@ static void pools_judge(struct pool_watch *w, struct background_job *job, struct
     unsigned members = 0;
     store_member_each(v, member_count, &members);
     const bool is_known = nodes_collect(w, v) == members || store_view_format(v) >= STORE_FORMAT_SAFE_DEFAULTS;
-    json_t *pools = pools_collect(w, r);
+    json_auto_t *pools = pools_collect(w, r);
     JSON_EACH_MEMBER(name, pool, pools)
         if (json_object_size(json_object_get(pool, "nodes")) > 0)
             queue_pool_serve(job->services->queue, slice_str(name));
@@ -129,7 +126,6 @@ static void pools_judge(struct pool_watch *w, struct background_job *job, struct
         if (members > 1)
             pools_report(pools, 1, CONDITION_POOL_ON_ONE_NODE, &job->conditions);
     }
-    json_decref(pools);
 }
 
 [[nodiscard]] static int watch_run(struct background_job *job)
@@ -142,7 +138,7 @@ static void pools_judge(struct pool_watch *w, struct background_job *job, struct
         return rc;
     const struct slice pools = setting_value(v, SETTING_QUEUE_POOLS), sources = pools_old_sources(v);
     const uint64_t table = checksum64(pools) ^ checksum64(sources) << 1;
-    struct routes *r = pools_parse(SLICE_LITERAL(""), pools, sources);
+    AUTO_ROUTES r = pools_parse(SLICE_LITERAL(""), pools, sources);
     w->changed_ms = table == w->table ? w->changed_ms : clock_steady_ms();
     w->table = table;
     json_object_clear(w->nodes);
@@ -150,7 +146,6 @@ static void pools_judge(struct pool_watch *w, struct background_job *job, struct
         announce(w, job, r, self.name);
         pools_judge(w, job, v, r);
     }
-    routes_free(&r);
     return 0;
 }
 

@@ -1,5 +1,7 @@
 #include "node/transport/outbound/queue/quarantine.h"
 
+#include "store/command_of.h"
+
 enum { LOOKED_MAX = 2000, EXPIRED_MAX = 200 }; /* items in one tick */
 
 struct look {
@@ -37,13 +39,11 @@ void quarantine_tick(struct quarantine *q)
     q->after = k.stopped ? k.after : 0;
     if (k.n == 0)
         return;
-    Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__QueueControl op = MERLION__QUEUE_CONTROL__INIT;
     op.action = MERLION__QUEUE_CONTROL__ACTION__RELEASE;
     op.items = k.items;
     op.n_items = k.n;
-    command.op_case = MERLION__COMMAND__OP_QUEUE_CONTROL;
-    command.queue_control = &op;
+    Merlion__Command command = COMMAND_OF(QUEUE_CONTROL, queue_control, &op);
     queue_command_send(&q->command, q->ground, &command,
                        NULL); /* after a failure, the next pass finds the items again */
 }

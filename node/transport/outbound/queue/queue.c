@@ -326,8 +326,7 @@ static int parts_open(struct queue *q, const struct queue_config *c, struct err_
     callouts_open(&q->callouts, &q->ground, q->dispatch.deliveries.dns, &q->dispatch.deliveries.pool,
                   q->dispatch.deliveries.outages, c->metrics);
     q->warnings.ground = q->release.ground = q->quarantine.ground = &q->ground;
-    uv_timer_init(&q->ground.loop.uv, &q->tick);
-    q->tick.data = q;
+    loop_timer_init(&q->ground.loop.uv, &q->tick, q);
     return r;
 }
 
@@ -366,8 +365,7 @@ void queue_stop(struct queue *q)
 
 void queue_free(struct queue **qp)
 {
-    struct queue *q = *qp;
-    *qp = NULL;
+    struct queue *q = PTR_TAKE(*qp);
     if (!q)
         return;
     task_queue_run(ground_home(&q->ground)); /* what came too late */

@@ -4,8 +4,7 @@
 #include "node/core/settings/journal.h"
 #include "node/core/settings/settings.h"
 #include "node/core/trace/trace.h"
-
-#include <stdio.h>
+#include "store/command_of.h"
 
 enum { DESTINATIONS_MAX = 1000 }; /* looked at in one tick */
 
@@ -17,11 +16,6 @@ struct look {
     bool stopped;
 };
 
-static void text_copy(char *out, size_t size, struct slice text)
-{
-    snprintf(out, size, "%.*s", (int)text.n, (const char *)text.p);
-}
-
 static bool item_take(void *arg, const struct store_queue_leg *l)
 {
     struct look *k = arg;
@@ -31,8 +25,8 @@ static bool item_take(void *arg, const struct store_queue_leg *l)
         return false;
     r->items[r->n] = i.id;
     r->copies[r->n].account = k->account;
-    text_copy(r->copies[r->n].session, sizeof r->copies[0].session, i.session);
-    text_copy(r->copies[r->n].sender, sizeof r->copies[0].sender, i.sender);
+    slice_copy(r->copies[r->n].session, sizeof r->copies[0].session, i.session);
+    slice_copy(r->copies[r->n].sender, sizeof r->copies[0].sender, i.sender);
     return ++r->n < RELEASE_ITEMS_MAX;
 }
 
@@ -43,7 +37,7 @@ static bool destination_look(void *arg, const struct store_queue_destination *d)
     k->account = waiting_account(d->name);
     if (store_account_get(k->view, k->account, &a) == 0 && store_account_has_room(k->view, &a))
         store_queue_waiting_each(k->view, d->name, item_take, k);
-    text_copy(k->release->next, sizeof k->release->next, d->name);
+    slice_copy(k->release->next, sizeof k->release->next, d->name);
     k->stopped = ++k->destinations == DESTINATIONS_MAX || k->release->n == RELEASE_ITEMS_MAX;
     return !k->stopped;
 }
@@ -95,7 +89,6 @@ static void released(struct queue_command *c, int status, const Merlion__Result 
 static void release_look(struct release *r)
 {
     struct look k = {.release = r};
-    Merlion__Command command = MERLION__COMMAND__INIT;
     Merlion__QueueControl op = MERLION__QUEUE_CONTROL__INIT;
     if (store_view_open(r->ground->services->store, &k.view))
         return;
@@ -112,8 +105,7 @@ static void release_look(struct release *r)
     op.action = retries ? MERLION__QUEUE_CONTROL__ACTION__RETRY : MERLION__QUEUE_CONTROL__ACTION__DELIVER;
     op.items = r->items;
     op.n_items = r->n;
-    command.op_case = MERLION__COMMAND__OP_QUEUE_CONTROL;
-    command.queue_control = &op;
+    Merlion__Command command = COMMAND_OF(QUEUE_CONTROL, queue_control, &op);
     queue_command_send(&r->command, r->ground, &command, released);
 }
 

@@ -20,10 +20,7 @@ static struct slice registered(struct slice name)
 static unsigned place(struct slice name)
 {
     uint8_t low[256];
-    name = slice_first(name, sizeof low);
-    for (size_t i = 0; i < name.n; i++)
-        low[i] = name.p[i] >= 'A' && name.p[i] <= 'Z' ? name.p[i] | 0x20 : name.p[i];
-    return (unsigned)(checksum64(slice_make(low, name.n)) % REPORT_BOUNDS_TABLE);
+    return (unsigned)(checksum64(slice_lower(low, slice_first(name, sizeof low))) % REPORT_BOUNDS_TABLE);
 }
 
 bool report_bounds_take(struct report_bounds *b, struct slice about, struct slice to)

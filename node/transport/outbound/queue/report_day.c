@@ -4,6 +4,8 @@
 #include "base/log.h"
 #include "node/transport/outbound/from_domain.h"
 #include "protocol/mime/verdict.h"
+#include "store/binary.h"
+#include "store/command_of.h"
 
 #include <stdio.h>
 
@@ -20,8 +22,7 @@ enum {
 
 void report_day_free(struct report_day **dp)
 {
-    struct report_day *d = *dp;
-    *dp = NULL;
+    struct report_day *d = PTR_TAKE(*dp);
     if (!d)
         return;
     d->all->outcome = d->status ? d->status : d->command.commit_status;
@@ -75,21 +76,17 @@ static void removed(struct queue_command *c, int status, const Merlion__Result *
 
 static void settings_remove(struct report_day *d)
 {
-    struct arena a = {0};
-    Merlion__Command m = MERLION__COMMAND__INIT;
+    AUTO_ARENA a = {};
     Merlion__Settings op = MERLION__SETTINGS__INIT;
     op.set = arena_alloc(&a, REMOVED_MAX * sizeof op.set[0]);
     while (buf_len(&d->names) && op.n_set < REMOVED_MAX) {
         struct slice name = slice_first(buf_slice(&d->names), slice_find(buf_slice(&d->names), 0));
-        Merlion__Setting *one = op.set[op.n_set++] = arena_alloc(&a, sizeof *one);
-        merlion__setting__init(one);
+        Merlion__Setting *one = op.set[op.n_set++] = PROTO_NEW(&a, Setting, setting);
         one->name = arena_str(&a, name);
         buf_consume(&d->names, name.n + 1);
     }
-    m.op_case = MERLION__COMMAND__OP_SETTINGS;
-    m.settings = &op;
+    Merlion__Command m = COMMAND_OF(SETTINGS, settings, &op);
     queue_command_send(&d->command, d->all->ground, &m, removed);
-    arena_close(&a);
 }
 
 static void day_end(struct report_day *d)
@@ -121,9 +118,8 @@ bool report_day_letter_begin(struct report_day *d, const char *to)
 void report_day_letter_send(struct report_day *d, const char *report_id, const struct body_hash *fingerprint,
                             void (*done)(struct queue_command *c, int status, const Merlion__Result *r))
 {
-    struct arena a = {0};
+    AUTO_ARENA a = {};
     struct letter *l = &d->letter;
-    Merlion__Command m = MERLION__COMMAND__INIT;
     letter_end(l);
     verdict_summary_set(&l->summary, &(struct sender_verdict){.result = VERDICT_LOCAL});
     snprintf(d->id, sizeof d->id, "%s-%s", d->all->kind->name, report_id);
@@ -132,12 +128,10 @@ void report_day_letter_send(struct report_day *d, const char *report_id, const s
     l->now_ms = ground_clock_ms(d->all->ground);
     l->lifetime_ms = REPORTS_DAY_MS;
     struct body_hash hash = fingerprint ? *fingerprint : l->hash;
-    m.op_case = MERLION__COMMAND__OP_DELIVER;
-    m.deliver = letter_pack(l, true, &a);
+    Merlion__Command m = COMMAND_OF(DELIVER, deliver, letter_pack(l, true, &a));
     m.deliver->fingerprint = (ProtobufCBinaryData){FINGERPRINT, hash.b};
     m.deliver->again = true;
     queue_command_send(&d->command, d->all->ground, &m, done);
-    arena_close(&a);
 }
 
 void report_day_next(struct report_day *d)
@@ -220,7 +214,7 @@ static bool is_closed(const struct report_day *d, struct store_view *v)
 static void rows_read(struct compute_job *job)
 {
     struct report_day *d = container_of(job, struct report_day, job);
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     char prefix[SETTING_NAME_MAX];
     d->status = store_view_open(d->all->ground->services->store, &v);
     if (d->status)
@@ -232,7 +226,6 @@ static void rows_read(struct compute_job *job)
     tls_rows_read(buf_slice(&d->text), &d->rows);
     sent_skip(d, v);
     d->closed = is_closed(d, v);
-    store_view_close(&v);
 }
 
 /* ---- the begin ---- */

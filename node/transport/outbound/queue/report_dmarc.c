@@ -78,13 +78,11 @@ static void message_next(struct dmarc_sender *s)
 static void attachment_build(struct compute_job *job)
 {
     struct dmarc_sender *s = container_of(job, struct dmarc_sender, job);
-    struct buf xml = {0}, gzip = {0};
+    AUTO_BUF xml = {}, gzip = {};
     dmarc_aggregate_xml(&s->report, &xml);
     gzip_compress(buf_slice(&xml), &gzip);
     buf_clear(&s->attachment);
     report_base64_write(buf_slice(&gzip), &s->attachment);
-    buf_close(&xml);
-    buf_close(&gzip);
 }
 
 static void attachment_built(struct task *t)

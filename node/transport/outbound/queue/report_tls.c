@@ -43,31 +43,28 @@ static void delivered(struct queue_command *c, int status, const Merlion__Result
 
 static void report_pack(const struct tls_sender *d, struct buf *gzip)
 {
-    struct buf json = {0};
+    AUTO_BUF json = {};
     tls_report_json(&d->report, &json);
     gzip_compress(buf_slice(&json), gzip);
-    buf_close(&json);
 }
 
 /* The same message, whichever leader writes it, and so the same fingerprint. */
 static void box_deliver(struct tls_sender *d, const char *to)
 {
-    struct buf gzip = {0};
+    AUTO_BUF gzip = {};
     if (!report_bounds_take(&d->day.bounds, d->report.domain, slice_str(to)) || !report_day_letter_begin(&d->day, to)) {
         box_next(d);
         return;
     }
     report_pack(d, &gzip);
     tls_report_mail(&d->report, to, buf_slice(&gzip), &d->day.letter.text);
-    buf_close(&gzip);
     report_day_letter_send(&d->day, d->report.id, NULL, delivered);
 }
 
 /* ---- the same over HTTPS (RFC 8460 5.4) ---- */
 
-static const char *answered(struct web *w, const struct fetch_response *a)
+static const char *answered(struct web *, const struct fetch_response *a)
 {
-    (void)w;
     return a->status >= 200 && a->status < 300 ? NULL : "the web server rejected the report";
 }
 

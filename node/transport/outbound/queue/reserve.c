@@ -28,8 +28,7 @@ static void reservation_free(struct reserve *r, struct reservation **rp)
     for (unsigned i = 0; i < (*rp)->n; i++)
         queue_room_give(&r->ground->plan.room, (*rp)->places[i], 1);
     queue_room_sender_give(&r->ground->plan.room, queue_room_sender((*rp)->account), (*rp)->sent);
-    mem_free(*rp);
-    *rp = NULL;
+    mem_free(PTR_TAKE(*rp));
 }
 
 struct queue_reservation *reserve_take(struct reserve *r, uint64_t account, const struct slice *destinations,
@@ -129,8 +128,7 @@ static void retry(uv_timer_t *t)
 static void items_take(struct reserve *r, struct store_view *v)
 {
     int64_t now = clock_steady_ms();
-    LIST_EACH(it, tmp, &r->unseen) {
-        struct leased_item *l = container_of(it, struct leased_item, link);
+    LIST_EACH_OF(struct leased_item, l, &r->unseen, link) {
         if (store_view_index(v) < l->index && now - l->since_ms <= UNSEEN_MAX_MS)
             continue;
         store_queue_leg_each(v, l->item, leg_take, l);
@@ -164,8 +162,7 @@ void reserve_open(struct reserve *r, struct dispatch *d)
 {
     *r = (struct reserve){.ground = d->ground, .dispatch = d, .bodies = &d->deliveries.bodies};
     list_init(&r->unseen);
-    uv_timer_init(&d->ground->loop.uv, &r->retry);
-    r->retry.data = r;
+    loop_timer_init(&d->ground->loop.uv, &r->retry, r);
 }
 
 void reserve_close(struct reserve *r)

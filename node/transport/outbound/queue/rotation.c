@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "protocol/smtp/trace.h"
+#include "store/command_of.h"
 
 #include <stdio.h>
 
@@ -40,14 +41,13 @@ static void letter_write(struct rotation *r)
     for (unsigned i = keys.n - 2; i < keys.n; i++) {
         buf_printf(&l->text, "%.*s._domainkey.%s. IN TXT", (int)keys.key[i].selector.n,
                    (const char *)keys.key[i].selector.p, r->domain);
-        struct buf record = {0};
+        AUTO_BUF record = {};
         dkim_key_record(&keys.key[i], &record);
         for (struct slice rest = buf_slice(&record), part; rest.n; rest = slice_from(rest, part.n)) {
             part = slice_first(rest, 200);
             buf_printf(&l->text, " \"%.*s\"", (int)part.n, (const char *)part.p);
         }
         buf_append_str(&l->text, "\r\n");
-        buf_close(&record);
     }
     buf_printf(&l->text,
                "\r\nMail is signed with the new keys as soon as they are in DNS.\r\n"
@@ -73,24 +73,19 @@ static void told(struct queue_command *c, int status, const Merlion__Result *res
 static void tell(struct rotation *r)
 {
     char postmaster[300];
-    struct arena a = {0};
-    struct store_view *v;
-    Merlion__Command m = MERLION__COMMAND__INIT;
+    AUTO_ARENA a = {};
+    struct store_view *v = nullptr;
     snprintf(postmaster, sizeof postmaster, "postmaster@%s", r->domain);
-    bool found = store_view_open(r->ground->services->store, &v) == 0;
-    if (found) {
-        found = letter_to(&r->letter, v, slice_str(postmaster));
-        store_view_close(&v);
-    }
+    const bool found =
+        store_view_open(r->ground->services->store, &v) == 0 && letter_to(&r->letter, v, slice_str(postmaster));
+    store_view_close(&v);
     if (!found) {
         over(r);
         return;
     }
     letter_write(r);
-    m.op_case = MERLION__COMMAND__OP_DELIVER;
-    m.deliver = letter_pack(&r->letter, true, &a);
+    Merlion__Command m = COMMAND_OF(DELIVER, deliver, letter_pack(&r->letter, true, &a));
     queue_command_send(&r->command, r->ground, &m, told);
-    arena_close(&a);
 }
 
 /* ---- new ones ---- */

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "store/command_of.h"
 
 enum {
     VOID_MAX = 1000, /* legs of one command */
@@ -28,13 +29,11 @@ static void voided(struct queue_command *c, int status, const Merlion__Result *r
 /* node 0: of all that ran out. boot: earlier ones of that node; 0: all. */
 static void void_send(struct voids *x, uint64_t node, uint64_t boot)
 {
-    Merlion__Command m = MERLION__COMMAND__INIT;
     Merlion__QueueVoid v = MERLION__QUEUE_VOID__INIT;
     v.node = node;
     v.boot = boot;
     v.max = VOID_MAX;
-    m.op_case = MERLION__COMMAND__OP_QUEUE_VOID;
-    m.queue_void = &v;
+    Merlion__Command m = COMMAND_OF(QUEUE_VOID, queue_void, &v);
     log_event(LOG_INFO, "voiding leases", LOG_U("holder", node), LOG_U("before_boot", boot));
     queue_command_send(&x->command, x->ground, &m, voided);
 }
@@ -180,7 +179,7 @@ static void sweep(struct voids *x, struct store_view *v)
 
 void voids_tick(struct voids *x, const struct replication_now *now)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     int64_t at = clock_steady_ms();
     bool sweep_due = at >= x->sweep_next_ms && !x->ground->draining;
     bool look = !x->command.busy && at >= x->next_ms && (now->is_leader || !x->own_clear);
@@ -197,7 +196,6 @@ void voids_tick(struct voids *x, const struct replication_now *now)
         x->own_clear = false; /* an old command of an earlier boot may have come in late */
         sweep(x, v);
     }
-    store_view_close(&v);
 }
 
 void voids_open(struct voids *x, struct leases *l)

@@ -4,6 +4,7 @@
 #include "node/transport/outbound/queue/deliver/letter.h"
 #include "node/core/settings/settings.h"
 #include "protocol/smtp/warning.h"
+#include "store/command_of.h"
 
 static void next(struct warnings *w, uint64_t after);
 
@@ -32,13 +33,10 @@ static struct letter *letter_write(struct warnings *w, struct store_view *v, con
 
 static void tell(struct warnings *w, struct letter *l)
 {
-    struct arena a = {0};
-    Merlion__Command m = MERLION__COMMAND__INIT;
-    m.op_case = MERLION__COMMAND__OP_DELIVER;
-    m.deliver = letter_pack(l, true, &a);
+    AUTO_ARENA a = {};
+    Merlion__Command m = COMMAND_OF(DELIVER, deliver, letter_pack(l, true, &a));
     m.deliver->warns = w->account;
     queue_command_send(&w->command, w->ground, &m, told);
-    arena_close(&a);
     letter_close(l);
     mem_free(l);
 }

@@ -234,10 +234,9 @@ bool attempt_is_for_old_server(const struct attempt *a)
 void attempt_old_server_load(struct attempt *a, struct store_view *v)
 {
     struct slice value = store_old_server(v, a->destination);
-    struct err_detail ignored;
     struct replication_now now;
     struct buf field = {0};
-    if (value.n == 0 || a->cluster || old_server_parse(value, &a->old_server, &ignored) != 0)
+    if (value.n == 0 || a->cluster || old_server_parse(value, &a->old_server, nullptr) != 0)
         return;
     replication_now(a->ground->services->replication, &now);
     smtp_old_server_field_write(now.cluster_id, a->mail.n == 1 ? a->mail.recipients[0].address : SLICE_LITERAL(""),
@@ -325,7 +324,7 @@ static bool stays_in_domain(const struct attempt *a, struct store_view *v)
 int attempt_sender_rewrite(struct attempt *a, struct slice message)
 {
     char sender[SRS_ADDRESS_MAX];
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     const struct slice header = slice_first(message, header_length(message));
     bool is_cut = header.n == message.n && message.n < a->i.size;
     bool is_on_behalf = a->i.account != 0 && !is_from_sieve(a) && (is_cut || author_is_unchecked(header));
@@ -347,7 +346,6 @@ int attempt_sender_rewrite(struct attempt *a, struct slice message)
     if (is_on_behalf ? forward_sender_on_behalf(v, &f, a->i.account, sender)
                      : !stays_in_domain(a, v) && forward_sender(a->ground->services->replication, v, &f, sender))
         a->mail.sender = arena_copy(&a->arena, slice_str(sender));
-    store_view_close(&v);
     return 0;
 }
 
@@ -510,13 +508,10 @@ bool attempt_must_stop(const struct attempt *a)
 
 bool attempt_is_ours(const struct attempt *a)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_queue_leg l;
-    if (store_view_open(a->ground->services->store, &v))
-        return false;
-    bool ours = leg_find(a, v, &l) && l.until_ms > ground_time_ms(a->ground);
-    store_view_close(&v);
-    return ours;
+    return store_view_open(a->ground->services->store, &v) == 0 && leg_find(a, v, &l) &&
+           l.until_ms > ground_time_ms(a->ground);
 }
 
 bool attempt_is_overdue(const struct attempt *a)

@@ -301,8 +301,7 @@ static void converted_free(struct queue_body *b)
 {
     if (b->converted)
         reading_end(b->converted);
-    mem_free(b->converted);
-    b->converted = NULL;
+    mem_free(PTR_TAKE(b->converted));
 }
 
 static bool may_have_long_line(const struct queue_body *b)

@@ -171,15 +171,13 @@ static void tick(uv_timer_t *t)
 {
     struct callouts *all = t->data;
     struct running running = {.n = 0};
-    LIST_EACH(it, next, &all->probes) {
-        struct probe *p = container_of(it, struct probe, link);
+    LIST_EACH_OF(struct probe, p, &all->probes, link) {
         if (clock_steady_ms() >= p->deadline_ms)
             probe_settle(p, &p->key, CALLOUT_DEFERRED, "timed out");
         else if (p->state == PROBE_RUNNING)
             running.probes[running.n++] = p;
     }
-    LIST_EACH(it, next, &all->probes) {
-        struct probe *p = container_of(it, struct probe, link);
+    LIST_EACH_OF(struct probe, p, &all->probes, link) {
         if (p->state == PROBE_WAITING && !cache_answers(p) && has_turn(&running, p)) {
             running.probes[running.n++] = p;
             probe_connect(p);
@@ -260,11 +258,9 @@ static void probe_resolve(struct probe *p)
 
 static struct body_hash key_of(const struct old_server *server, const char *recipient)
 {
-    struct buf text = {0};
+    AUTO_BUF text = {};
     buf_printf(&text, "%s %u %d %s", server->host, server->port, (int)server->tls, recipient);
-    struct body_hash key = body_hash_of(buf_slice(&text));
-    buf_close(&text);
-    return key;
+    return body_hash_of(buf_slice(&text));
 }
 
 static bool is_full(struct callouts *all, const struct body_hash *server_key)
@@ -341,8 +337,7 @@ void callouts_open(struct callouts *all, struct ground *g, struct dns *dns, cons
     list_init(&all->probes);
     list_init(&all->submitted);
     pthread_mutex_init(&all->lock, NULL);
-    uv_timer_init(&g->loop.uv, &all->timer);
-    all->timer.data = all;
+    loop_timer_init(&g->loop.uv, &all->timer, all);
     for (unsigned i = 0; i < CALLOUT_RESULTS; i++)
         all->results[i] = metrics_counter(m, "merlion_old_server_verifications_total",
                                           "Recipients verified for a domain's old server, by result", labels[i]);

@@ -63,6 +63,5 @@ bool callout_cache_get(const struct callout_cache *c, const struct body_hash *ke
 
 void callout_cache_clear(struct callout_cache *c)
 {
-    mem_free(c->entries);
-    c->entries = NULL;
+    mem_free(PTR_TAKE(c->entries));
 }

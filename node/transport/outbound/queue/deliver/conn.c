@@ -320,23 +320,18 @@ static void link_connect(struct queue_conn *c)
 
 /* ---- for the owner ---- */
 
-static char *copy(const char *s)
-{
-    return s ? mem_strdup(s) : NULL;
-}
-
 struct queue_conn *queue_conn_new(const struct queue_conn_config *config)
 {
     struct queue_conn *c = mem_zalloc(sizeof *c);
     c->config = *config;
-    c->config.address = copy(config->address);
-    c->config.source = copy(config->source);
-    c->config.server_name = copy(config->server_name);
-    c->config.helo = copy(config->helo);
-    c->config.user = copy(config->user);
-    c->config.domain = copy(config->domain);
+    c->config.address = conn_text_copy(config->address);
+    c->config.source = conn_text_copy(config->source);
+    c->config.server_name = conn_text_copy(config->server_name);
+    c->config.helo = conn_text_copy(config->helo);
+    c->config.user = conn_text_copy(config->user);
+    c->config.domain = conn_text_copy(config->domain);
     c->config.tlsa.p = config->tlsa.n ? (const uint8_t *)mem_strndup(config->tlsa) : NULL;
-    c->config.password = copy(config->password);
+    c->config.password = conn_text_copy(config->password);
     if (c->config.connect_ms == 0)
         c->config.connect_ms = QUEUE_CONNECT_MS;
     c->events = config->events;

@@ -71,4 +71,9 @@ const char *queue_conn_tls(const struct queue_conn *c);
  * judged here whether or not it had to be right. NULL: nothing. "": TLS did not come into question. All static. */
 const char *queue_conn_fault(const struct queue_conn *c, const char **why_r);
 
+static inline char *conn_text_copy(const char *s)
+{
+    return s ? mem_strdup(s) : NULL;
+}
+
 #endif

@@ -24,13 +24,12 @@ void line_meter_feed(struct line_meter *m, struct slice in)
 
 static enum mime_signed covered_by_signatures(struct slice header)
 {
-    struct buf folded = {0};
+    AUTO_BUF folded = {};
 
     if (!dkim_is_signed(header))
         return MIME_SIGNED_NOTHING;
     header_fold(header, &folded);
     bool survive = dkim_signatures_survive(header, buf_slice(&folded));
-    buf_close(&folded);
     return survive ? MIME_SIGNED_BODY : MIME_SIGNED_ALL;
 }
 
@@ -47,9 +46,7 @@ struct conversion *conversion_new(struct slice beginning, size_t skip, bool seve
 
 void conversion_free(struct conversion **cp)
 {
-    struct conversion *c = *cp;
-
-    *cp = NULL;
+    struct conversion *c = PTR_TAKE(*cp);
     if (!c)
         return;
     mime_binary_encoder_free(&c->encoder);

@@ -332,8 +332,7 @@ static void send_now(struct delivery *d)
     d->attempt.mail.skip = d->rewritten.bytes ? 0 : d->attempt.i.skip;
     d->attempt.mail.rest = !out->rest.n ? NULL : d->rewritten.bytes ? &d->rewritten.rest : &out->rest;
     d->attempt.mail.eight = (d->attempt.i.flags & QUEUE_8BIT) && !queue_body_is_7bit(&d->body);
-    buf_clear(&d->front);
-    buf_append_slice(&d->front, d->attempt.old_server_field);
+    buf_set(&d->front, d->attempt.old_server_field);
     buf_append_slice(&d->front, d->attempt.loop_fields);
     buf_append_slice(&d->front, d->attempt.redirect_field);
     buf_append_slice(&d->front, buf_slice(&d->signing.fields));
@@ -801,12 +800,9 @@ static bool quarantine_has_expired(const struct delivery *d)
 /* Such as mail for a paired cluster, or for an old server. The domain's name may be a stranger's by now. */
 static bool destination_is_gone(struct attempt *a)
 {
-    struct store_view *v;
-    if (store_view_open(a->ground->services->store, &v))
-        return false;
-    const bool is_gone = store_domain_was_freed(v, a->destination, a->i.received_ms);
-    store_view_close(&v);
-    return is_gone;
+    AUTO_VIEW v = nullptr;
+    return store_view_open(a->ground->services->store, &v) == 0 &&
+           store_domain_was_freed(v, a->destination, a->i.received_ms);
 }
 
 static void delayed_done(struct attempt *a, bool has_outcomes)
@@ -919,8 +915,7 @@ void delivery_committed(struct delivery *d, uint64_t voters)
 
 void delivery_free(struct delivery **dp)
 {
-    struct delivery *d = *dp;
-    *dp = NULL;
+    struct delivery *d = PTR_TAKE(*dp);
     if (!d)
         return;
     if (!d->batch.sent)
@@ -985,7 +980,7 @@ void deliveries_free(struct deliveries *all)
 
 void deliveries_tick_slow(struct deliveries *all)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     outages_tick(all->outages);
     pool_tick(&all->pool);
     tokens_tick(&all->tokens);
@@ -999,7 +994,6 @@ void deliveries_tick_slow(struct deliveries *all)
         return;
     queue_plan_refresh(&all->ground->plan, v);
     queue_metrics_refresh(all->metrics, v, ground_clock_ms(all->ground));
-    store_view_close(&v);
 }
 
 void deliveries_flush(struct deliveries *all)

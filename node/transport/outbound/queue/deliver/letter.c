@@ -3,6 +3,7 @@
 #include "node/identity/directory/directory.h"
 #include "node/transport/outbound/queue/plan/destination.h"
 #include "protocol/mime/summary.h"
+#include "store/binary.h"
 
 static const char return_path[] = "Return-Path: <>\r\n";
 
@@ -48,8 +49,7 @@ void letter_close(struct letter *l)
 
 static Merlion__Body *body_pack(struct letter *l, bool all_inline, struct arena *a)
 {
-    Merlion__Body *b = arena_alloc(a, sizeof *b);
-    merlion__body__init(b);
+    Merlion__Body *b = PROTO_NEW(a, Body, body);
     b->hash = (ProtobufCBinaryData){BODY_HASH_SIZE, l->hash.b};
     b->size = buf_len(&l->text);
     b->summary = (ProtobufCBinaryData){buf_len(&l->summary), l->summary.base + l->summary.start};
@@ -64,8 +64,7 @@ static Merlion__QueueLeg *leg_of(struct arena *a, Merlion__Enqueue *q, const cha
     for (size_t i = 0; i < q->n_legs; i++)
         if (strcmp(q->legs[i]->destination, destination) == 0)
             return q->legs[i];
-    Merlion__QueueLeg *leg = q->legs[q->n_legs++] = arena_alloc(a, sizeof *leg);
-    merlion__queue_leg__init(leg);
+    Merlion__QueueLeg *leg = q->legs[q->n_legs++] = PROTO_NEW(a, QueueLeg, queue_leg);
     leg->destination = arena_str(a, slice_str(destination));
     leg->recipients = arena_alloc(a, max * sizeof leg->recipients[0]);
     return leg;
@@ -73,16 +72,15 @@ static Merlion__QueueLeg *leg_of(struct arena *a, Merlion__Enqueue *q, const cha
 
 static Merlion__Enqueue *enqueue_pack(struct letter *l, struct arena *a)
 {
-    Merlion__Enqueue *q = arena_alloc(a, sizeof *q);
-    merlion__enqueue__init(q);
+    Merlion__Enqueue *q = PROTO_NEW(a, Enqueue, enqueue);
     q->legs = arena_alloc(a, l->foreign.count * sizeof q->legs[0]);
     const char *address = l->foreign.text;
     for (unsigned i = 0; i < l->foreign.count; i++, address += strlen(address) + 1) {
         char destination[ADDRESS_TEXT_MAX];
         queue_destination(slice_str(address), destination);
         Merlion__QueueLeg *leg = leg_of(a, q, destination, l->foreign.count);
-        Merlion__QueueRecipient *r = leg->recipients[leg->n_recipients++] = arena_alloc(a, sizeof *r);
-        merlion__queue_recipient__init(r);
+        Merlion__QueueRecipient *r = leg->recipients[leg->n_recipients++] =
+            PROTO_NEW(a, QueueRecipient, queue_recipient);
         r->address = arena_str(a, slice_str(address));
         r->notify = QUEUE_NOTIFY_NEVER; /* nobody to be told */
         r->alias = arena_str(a, l->alias);
@@ -96,8 +94,7 @@ static Merlion__Enqueue *enqueue_pack(struct letter *l, struct arena *a)
 
 static Merlion__Deliver *deliver_pack(struct letter *l, Merlion__Body *body, struct arena *a)
 {
-    Merlion__Deliver *m = arena_alloc(a, sizeof *m);
-    merlion__deliver__init(m);
+    Merlion__Deliver *m = PROTO_NEW(a, Deliver, deliver);
     m->body = body;
     m->accounts = l->accounts;
     m->n_accounts = l->account_n;
@@ -115,8 +112,7 @@ Merlion__Deliver *letter_pack(struct letter *l, bool all_inline, struct arena *a
 
 Merlion__Deliver *letter_pack_original(struct letter *l, const struct store_queue_item *i, struct arena *a)
 {
-    Merlion__Body *b = arena_alloc(a, sizeof *b);
-    merlion__body__init(b);
+    Merlion__Body *b = PROTO_NEW(a, Body, body);
     b->hash = (ProtobufCBinaryData){BODY_HASH_SIZE, arena_alloc(a, BODY_HASH_SIZE)};
     memcpy(b->hash.data, i->hash.b, BODY_HASH_SIZE);
     b->size = i->size;

@@ -74,8 +74,7 @@ struct queue_metrics *queue_metrics_new(struct metrics *m, const struct queue_bo
 
 void queue_metrics_free(struct queue_metrics **x)
 {
-    mem_free(*x);
-    *x = NULL;
+    mem_free(PTR_TAKE(*x));
 }
 
 static struct busy *find(struct busy *list, unsigned n, struct slice name)

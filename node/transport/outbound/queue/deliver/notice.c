@@ -9,6 +9,7 @@
 #include "node/core/runtime/special_mailbox.h"
 #include "node/core/trace/trace.h"
 #include "protocol/smtp/dsn.h"
+#include "store/binary.h"
 
 #include <stdio.h>
 
@@ -33,8 +34,7 @@ struct notice {
 
 void notice_free(struct notice **np)
 {
-    struct notice *n = *np;
-    *np = NULL;
+    struct notice *n = PTR_TAKE(*np);
     if (!n)
         return;
     letter_close(&n->letter);
@@ -81,7 +81,7 @@ void notice_keep(struct notice **np, uint64_t voters)
 static ProtobufCBinaryData fingerprint_of(const struct notice *n, size_t place)
 {
     struct attempt *a = n->attempt;
-    struct buf text = {0};
+    AUTO_BUF text = {};
     struct body_hash *hash = arena_alloc(&a->arena, sizeof *hash);
     buf_put_u64(&text, place);
     buf_put_u64(&text, a->i.account);
@@ -90,7 +90,6 @@ static ProtobufCBinaryData fingerprint_of(const struct notice *n, size_t place)
     buf_put_bytes(&text, a->i.session);
     buf_put_bytes(&text, n->dsn.recipients[0].address);
     *hash = body_hash_of(buf_slice(&text));
-    buf_close(&text);
     return (ProtobufCBinaryData){FINGERPRINT_SIZE, hash->b};
 }
 
@@ -117,8 +116,7 @@ void notice_pack(struct notice *n, Merlion__QueueLegOutcome *o)
     }
     /* The state machine checks the allowance, which parallel attempts could exceed together. */
     for (size_t i = 0; i < o->n_notices; i++) {
-        o->notices[i]->waiting = arena_alloc(a, sizeof *o->notices[i]->waiting);
-        merlion__waiting__init(o->notices[i]->waiting);
+        o->notices[i]->waiting = PROTO_NEW(a, Waiting, waiting);
         if (n->attempt->i.flags & QUEUE_LOCAL)
             o->notices[i]->fingerprint = fingerprint_of(n, i);
     }
@@ -130,8 +128,7 @@ static Merlion__Place **junk_places(struct store_view *v, struct arena *a, const
 {
     Merlion__Place **places = (Merlion__Place **)arena_alloc(a, (l->account_n + 1) * sizeof(void *));
     for (unsigned i = 0; i < l->account_n; i++) {
-        places[i] = arena_alloc(a, sizeof *places[i]);
-        merlion__place__init(places[i]);
+        places[i] = PROTO_NEW(a, Place, place);
         places[i]->mailbox = special_mailbox_name(v, a, l->accounts[i], USE_JUNK);
         places[i]->use = USE_JUNK;
     }

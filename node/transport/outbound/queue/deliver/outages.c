@@ -1,5 +1,6 @@
 #include "node/transport/outbound/queue/deliver/outages.h"
 
+#include "base/auto.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "node/core/runtime/reach.h"
@@ -9,7 +10,6 @@
 #include "node/transport/outbound/queue/plan/destination.h"
 #include "replication/condition.h"
 
-#include <pthread.h>
 #include <stdio.h>
 
 enum {
@@ -124,14 +124,13 @@ static void samples_add(const struct outages *o, struct samples *s, const struct
 /* Drops those that have left the queue. */
 static void samples_prune(struct samples *s, struct store *store)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct store_queue_leg leg;
     if (s->n == 0 || store_view_open(store, &v) != 0)
         return;
     for (unsigned i = s->n; i-- > 0;)
         if (store_queue_leg(v, s->all[i].item, s->all[i].leg, &leg) != 0)
             s->all[i] = s->all[--s->n];
-    store_view_close(&v);
 }
 
 /* ---- suspects ---- */
@@ -407,7 +406,7 @@ static void provider_publish(struct outages *o)
 /* One text for each kind of outage. */
 static void publish(struct outages *o)
 {
-    pthread_mutex_lock(&o->lock);
+    AUTO_LOCK(&o->lock);
     memset(o->texts, 0, sizeof o->texts);
     for (unsigned i = SUSPECTS; i-- > 0;)
         if (o->suspects[i].text[0] && !o->deliveries->ground->draining)
@@ -423,7 +422,6 @@ static void publish(struct outages *o)
         !route_pool_exists(o->deliveries->ground->plan.settings.routes, slice_str(o->undefined_pool)))
         (void)snprintf(o->texts[OUTAGE_POOL], TEXT_MAX, "mail waits for the pool %.200s", o->undefined_pool);
     provider_publish(o);
-    pthread_mutex_unlock(&o->lock);
 }
 
 void outages_tick(struct outages *o)
@@ -460,11 +458,10 @@ void outages_problems(struct outages *o, struct conditions *out)
         CONDITION_SMARTHOST_LOGIN_REFUSED, CONDITION_SMARTHOST_UNAVAILABLE, CONDITION_OLD_SERVER_UNAVAILABLE,
         CONDITION_OUTBOUND_BLOCKED,        CONDITION_OUTBOUND_DEFERRED,     CONDITION_OUTBOUND_REJECTED,
         CONDITION_PROVIDER_BLOCKS_NODE,    CONDITION_POOL_UNDEFINED};
-    pthread_mutex_lock(&o->lock);
+    AUTO_LOCK(&o->lock);
     for (unsigned i = 0; i < OUTAGES; i++)
         condition_add(out, codes[i], "%s", o->texts[i]);
     condition_add(out, CONDITION_PROVIDER_REJECTS_MAIL, "%s", o->notice);
-    pthread_mutex_unlock(&o->lock);
 }
 
 int64_t outages_last_delivery_ms(const struct outages *o)
@@ -492,6 +489,5 @@ void outages_clear(struct outages *o)
 void outages_free(struct outages **o)
 {
     pthread_mutex_destroy(&(*o)->lock);
-    mem_free(*o);
-    *o = NULL;
+    mem_free(PTR_TAKE(*o));
 }

@@ -46,8 +46,7 @@ static void policy_take(struct policy_domain *d, struct slice text, int64_t left
 {
     int64_t now = clock_steady_ms();
     d->all->octets -= size_of(d);
-    buf_clear(&d->text);
-    buf_append_slice(&d->text, text);
+    buf_set(&d->text, text);
     d->all->octets += size_of(d);
     sts_policy_parse(buf_slice(&d->text), &d->policy);
     d->until_ms = now + left_ms;
@@ -91,8 +90,7 @@ static struct policy_domain *domain_get(struct policies *all, const char *name)
 
 static void room_make(struct policies *all)
 {
-    LIST_EACH(it, tmp, &all->age) {
-        struct policy_domain *d = container_of(it, struct policy_domain, age);
+    LIST_EACH_OF(struct policy_domain, d, &all->age, age) {
         if (all->octets <= POLICIES_OCTETS)
             return;
         if (!d->busy)

@@ -65,28 +65,23 @@ static void key_text(const struct pool_key *k, struct buf *out)
     buf_append_slice(out, k->tlsa);
 }
 
-static char *copy(const char *s)
-{
-    return s ? mem_strdup(s) : NULL;
-}
-
 static struct pool_host *host_new(struct pool *p, const struct pool_key *k, struct buf text)
 {
     struct pool_host *h = mem_zalloc(sizeof *h);
     h->pool = p;
     h->text = text;
-    h->key = (struct pool_key){.address = copy(k->address),
-                               .source = copy(k->source),
-                               .ehlo = copy(k->ehlo),
-                               .name = copy(k->name),
-                               .user = copy(k->user),
-                               .password = copy(k->password),
+    h->key = (struct pool_key){.address = conn_text_copy(k->address),
+                               .source = conn_text_copy(k->source),
+                               .ehlo = conn_text_copy(k->ehlo),
+                               .name = conn_text_copy(k->name),
+                               .user = conn_text_copy(k->user),
+                               .password = conn_text_copy(k->password),
                                .oauth = k->oauth,
                                .cluster = k->cluster,
                                .preamble = k->preamble,
                                .tls = k->tls,
                                .tlsa = {k->tlsa.n ? (const uint8_t *)mem_strndup(k->tlsa) : NULL, k->tlsa.n},
-                               .domain = copy(k->domain)};
+                               .domain = conn_text_copy(k->domain)};
     list_init(&h->idle);
     list_init(&h->parked);
     return h;
@@ -98,11 +93,9 @@ static struct pool_host *host_get(struct pool *p, const struct pool_key *k)
     struct pool_host *found = NULL;
     key_text(k, &text);
     struct list *bucket = &p->hosts[checksum64(buf_slice(&text)) % POOL_TABLE];
-    LIST_EACH(it, tmp, bucket) {
-        struct pool_host *h = container_of(it, struct pool_host, bucket);
+    LIST_EACH_OF(struct pool_host, h, bucket, bucket)
         if (slice_eq(buf_slice(&h->text), buf_slice(&text)))
             found = h;
-    }
     if (found) {
         buf_close(&text);
     } else {
@@ -418,8 +411,7 @@ void pool_tick(struct pool *p)
         idle_quit(l);
     }
     for (unsigned i = 0; i < POOL_TABLE; i++)
-        LIST_EACH(it, tmp, &p->hosts[i]) {
-            struct pool_host *h = container_of(it, struct pool_host, bucket);
+        LIST_EACH_OF(struct pool_host, h, &p->hosts[i], bucket) {
             if (h->limit && now - h->limit_ms >= LIMIT_RAISE_MS) { /* probes for one more */
                 h->limit = h->conns ? h->limit + 1 : 0;
                 h->limit_ms = now;
@@ -435,8 +427,7 @@ void pool_tick(struct pool *p)
 void pool_flush(struct pool *p)
 {
     for (unsigned i = 0; i < POOL_TABLE; i++)
-        LIST_EACH(it, tmp, &p->hosts[i]) {
-            struct pool_host *h = container_of(it, struct pool_host, bucket);
+        LIST_EACH_OF(struct pool_host, h, &p->hosts[i], bucket) {
             h->rests_until_ms = h->plain_until_ms = h->crowded_until_ms = h->mails_limit_until_ms = 0;
             h->failures = h->refusals = h->limit = 0;
         }

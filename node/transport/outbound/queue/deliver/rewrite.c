@@ -29,7 +29,7 @@ void rewrite_header(struct rewritten *w, const struct attempt *a, const struct r
 {
     const struct slice author = rewrite_author(a, r), message = slice_from(bytes_slice(body->bytes), a->i.skip);
     char ascii[ADDRESS_TEXT_MAX];
-    struct buf out = {0};
+    AUTO_BUF out = {};
     bytes_unref(&w->bytes);
     if (author.n == 0)
         return;
@@ -40,7 +40,6 @@ void rewrite_header(struct rewritten *w, const struct attempt *a, const struct r
     buf_append_slice(&out, slice_from(message, header_n));
     *w = (struct rewritten){.bytes = bytes_copy(buf_slice(&out)), .rest = body->rest, .original = body};
     w->rest.get = rest_get;
-    buf_close(&out);
 }
 
 static void sender_set(struct attempt *a, const char *prefix, struct slice rest)

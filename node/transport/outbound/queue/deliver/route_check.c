@@ -105,6 +105,5 @@ void route_check_free(struct route_check **c)
         queue_conn_quit((*c)->conn);
     target_cancel(&(*c)->target);
     attempt_close(&(*c)->attempt);
-    mem_free(*c);
-    *c = NULL;
+    mem_free(PTR_TAKE(*c));
 }

@@ -325,7 +325,7 @@ static void write_done(struct proposal *p, int status, const Merlion__Result *r)
 static size_t change_add(struct sender *s, struct store_view *v, struct arena *arena, Merlion__AttributesSet *set)
 {
     struct store_account a;
-    struct buf value = {};
+    AUTO_BUF value = {};
     s->written =
         (struct evidence_news){s->delivered, s->failed, s->others, buf_slice(&s->unknown), buf_slice(&s->complaints)};
     if (store_account_get(v, s->account, &a) != 0 || !store_domain_is_writable(v, address_domain(a.address))) {
@@ -344,7 +344,6 @@ static size_t change_add(struct sender *s, struct store_view *v, struct arena *a
     attribute_change_expect(arena, change, attribute_value(v, owner_account(s->account), EVIDENCE_ATTRIBUTE));
     change->optional = true;
     s->position = set->n_changes;
-    buf_close(&value);
     return 2 * change->value.len;
 }
 
@@ -358,7 +357,7 @@ static bool is_due(const struct sender *s, int64_t now_ms)
 static void news_write(struct senders *all)
 {
     struct ground *g = all->ground;
-    struct arena arena = {};
+    AUTO_ARENA arena = {};
     struct store_view *v;
     Merlion__Command command = MERLION__COMMAND__INIT;
     const int64_t now_ms = clock_steady_ms();
@@ -383,7 +382,6 @@ static void news_write(struct senders *all)
         proposal_send(&all->proposal, g->services->replication, ground_home(g), &command, now_ms + WRITE_WAIT_MS,
                       write_done);
     }
-    arena_close(&arena);
 }
 
 /* ---- life ---- */
@@ -409,8 +407,7 @@ void senders_open(struct senders *all, struct ground *g)
 {
     *all = (struct senders){.ground = g};
     list_init(&all->waiting);
-    uv_timer_init(&g->loop.uv, &all->timer);
-    all->timer.data = all;
+    loop_timer_init(&g->loop.uv, &all->timer, all);
 }
 
 void senders_close(struct senders *all)

@@ -1,5 +1,6 @@
 #include "node/transport/outbound/queue/deliver/sign.h"
 
+#include "base/auto.h"
 #include "base/log.h"
 #include "node/core/cluster/sealed.h"
 #include "node/transport/outbound/alignment.h"
@@ -28,10 +29,9 @@ static void from_read(struct signing *s)
     struct slice header = slice_first(s->message, FROM_WITHIN);
     for (size_t at = 0; header_next(header, &at, &f);)
         if (slice_ieq(f.name, SLICE_LITERAL("from"))) {
-            struct buf line = {0};
+            AUTO_BUF line = {};
             header_unfold(f.value, &line);
             mime_address_each(buf_slice(&line), host_take, s);
-            buf_close(&line);
             return;
         }
 }
@@ -44,8 +44,7 @@ static bool keys_load(struct signing *s, struct store_view *v, struct slice doma
         return false;
     if (s->only_for && !slice_eq(store_domain_primary(v, slice_str(name + strlen("dkim."))), *s->only_for))
         return false;
-    buf_clear(&s->text);
-    buf_append_slice(&s->text, text);
+    buf_set(&s->text, text);
     dkim_keys_read(buf_slice(&s->text), &s->keys);
     memmove(s->domain, name + strlen("dkim."), strlen(name) - strlen("dkim.") + 1);
     return s->keys.n > 0;
@@ -53,7 +52,7 @@ static bool keys_load(struct signing *s, struct store_view *v, struct slice doma
 
 static bool keys_find(struct signing *s, struct slice sender)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     s->domain[0] = 0;
     s->keys.n = 0;
     from_read(s);
@@ -61,9 +60,7 @@ static bool keys_find(struct signing *s, struct slice sender)
         return false;
     char host[sizeof s->domain];
     memcpy(host, s->domain, sizeof host);
-    bool found = keys_load(s, v, slice_str(host)) || keys_load(s, v, slice_from(sender, slice_find(sender, '@') + 1));
-    store_view_close(&v);
-    return found;
+    return keys_load(s, v, slice_str(host)) || keys_load(s, v, slice_from(sender, slice_find(sender, '@') + 1));
 }
 
 /* ---- signing, on the compute pool ---- */
@@ -71,7 +68,7 @@ static bool keys_find(struct signing *s, struct slice sender)
 static int key_open(const struct signing *s, const struct dkim_key *k, struct sign_key **key_r)
 {
     char setting[300];
-    struct buf der = {0};
+    AUTO_SECRET der = {};
     *key_r = keyring_get(s->ring, k->sealed);
     if (*key_r)
         return 0;
@@ -81,7 +78,6 @@ static int key_open(const struct signing *s, const struct dkim_key *k, struct si
         rc = sign_key_read(buf_slice(&der), key_r);
     if (rc == 0)
         keyring_put(s->ring, k->sealed, *key_r);
-    buf_wipe(&der);
     return rc;
 }
 

@@ -7,6 +7,7 @@
 #include "protocol/smtp/warning.h"
 #include "store/address.h"
 #include "store/attribute_value.h"
+#include "store/binary.h"
 #include "store/domains.h"
 #include "store/grants.h"
 #include "store/ownership.h"
@@ -38,7 +39,7 @@ static bool mark_command(struct stop *s, struct store_view *v, Merlion__Command 
 {
     char name[64], now[24];
     struct stop_mark old;
-    struct buf value = {};
+    AUTO_BUF value = {};
     const int64_t now_ms = replication_time_ms(s->request.services->replication);
     snprintf(name, sizeof name, STOP_MARK_PREFIX "%" PRIu64, s->request.account);
     snprintf(now, sizeof now, "%" PRId64, now_ms);
@@ -59,7 +60,6 @@ static bool mark_command(struct stop *s, struct store_view *v, Merlion__Command 
     if (s->step == COMPLETE) /* all that it has queued is older by now, so releasing that mail cannot stop it again */
         attributes_command_add(&s->arena, set, owner_account(s->request.account), SLICE_LITERAL(STOPPED_ATTRIBUTE),
                                slice_str(now));
-    buf_close(&value);
     return true;
 }
 
@@ -133,7 +133,7 @@ static bool administrators_find(struct letter *l, struct store_view *v, const ch
 static bool notice_command(struct stop *s, struct store_view *v, Merlion__Command *c)
 {
     char from[FROM_DOMAIN_SIZE], postmaster[FROM_DOMAIN_SIZE + sizeof "postmaster@"];
-    struct buf text = {};
+    AUTO_BUF text = {};
     struct letter *l = &s->letter;
     letter_close(l);
     snprintf(postmaster, sizeof postmaster, "postmaster%s", strrchr(s->user, '@'));
@@ -154,7 +154,6 @@ static bool notice_command(struct stop *s, struct store_view *v, Merlion__Comman
     warning_message_write(slice_str(s->step == TELL_USER ? s->user : postmaster), from, l->now_ms, buf_slice(&text),
                           &l->text);
     letter_end(l);
-    buf_close(&text);
     c->op_case = MERLION__COMMAND__OP_DELIVER;
     c->deliver = letter_pack(l, true, &s->arena);
     return true;
@@ -164,8 +163,7 @@ static bool notice_command(struct stop *s, struct store_view *v, Merlion__Comman
 
 static bool lock_command(struct stop *s, Merlion__Command *c)
 {
-    Merlion__UserSet *u = c->user_set = arena_alloc(&s->arena, sizeof *u);
-    merlion__user_set__init(u);
+    Merlion__UserSet *u = c->user_set = PROTO_NEW(&s->arena, UserSet, user_set);
     u->address = s->user;
     u->has_locked = u->locked = u->keep_login = u->if_active = true;
     c->op_case = MERLION__COMMAND__OP_USER_SET;

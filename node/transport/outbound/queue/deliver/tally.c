@@ -58,11 +58,9 @@ static void record_got(struct dns_lookup *l, const struct dns_answer *a)
 /* Those that want nothing are remembered only to spare questions. */
 static void room_make(struct tally *t)
 {
-    LIST_EACH(it, tmp, &t->age) {
-        struct domain *d = container_of(it, struct domain, age);
+    LIST_EACH_OF(struct domain, d, &t->age, age)
         if (d->state == UNWANTED)
             domain_free(d);
-    }
 }
 
 static struct domain *domain_get(struct tally *t, const char *name)
@@ -113,19 +111,17 @@ static void row_count(struct domain *d, struct slice text)
 void tally_add(struct tally *t, const struct tls_session *s)
 {
     struct domain *d = domain_get(t, s->domain);
-    struct buf text = {0};
+    AUTO_BUF text = {};
     if (!d || d->state == UNWANTED)
         return;
     tls_session_write(s, &text);
     row_count(d, buf_slice(&text));
-    buf_close(&text);
 }
 
 bool tally_take(struct tally *t, size_t most, bool all, struct buf *rows)
 {
     size_t before = buf_len(rows);
-    LIST_EACH(it, tmp, &t->age) {
-        struct domain *d = container_of(it, struct domain, age);
+    LIST_EACH_OF(struct domain, d, &t->age, age) {
         if (buf_len(rows) - before >= most)
             break;
         if (d->state == ASKED && !all)

@@ -1,11 +1,11 @@
 #include "node/transport/outbound/queue/deliver/target.h"
 
+#include "base/auto.h"
 #include "base/hash.h"
 #include "base/inside.h"
 #include "base/log.h"
 #include "node/core/cluster/sealed.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 
 /* Limits of one attempt, as Postfix's smtp_mx_address_limit and smtp_mx_session_limit. */
@@ -92,7 +92,7 @@ static bool is_member(void *arg, const struct store_member *m)
 
 static bool address_is_ours(const struct target *t, const char *address)
 {
-    struct store_view *v;
+    AUTO_VIEW v = nullptr;
     struct member_look look = {.found = false};
     if (attempt_is_for_old_server(t->attempt)) /* it may share a node's machine; a loop is found at RCPT */
         return false;
@@ -100,7 +100,6 @@ static bool address_is_ours(const struct target *t, const char *address)
         store_view_open(t->attempt->ground->services->store, &v))
         return false;
     store_member_each(v, is_member, &look);
-    store_view_close(&v);
     return look.found;
 }
 
@@ -137,16 +136,15 @@ static void tlsa_write(struct slice records, struct buf *out)
 {
     struct slice r;
     while (dns_tlsa_next(&records, &r)) {
-        struct buf hex = {0};
+        AUTO_BUF hex = {};
         hex_encode(slice_from(r, 3), (char *)buf_reserve(&hex, 2 * r.n + 1));
         buf_printf(out, "%u %u %u %s\n", r.p[0], r.p[1], r.p[2], (const char *)hex.base);
-        buf_close(&hex);
     }
 }
 
 static void tell(struct target *t, enum tls_policy_kind kind, const char *fault, const char *address, const char *why)
 {
-    struct buf policy = {0};
+    AUTO_BUF policy = {};
     if (!t->is_told)
         return;
     if (kind == TLS_POLICY_TLSA)
@@ -160,7 +158,6 @@ static void tell(struct target *t, enum tls_policy_kind kind, const char *fault,
                                               .host = t->host ? t->hosts[t->host - 1].name : NULL,
                                               .address = address,
                                               .why = why});
-    buf_close(&policy);
 }
 
 static const char not_named[] = "the MX host is not listed in the policy";
@@ -483,16 +480,14 @@ static char *keep(struct target *t, const char *s)
 /* One that does not open is none: the smarthost refuses it, mail waits, and the log says why. */
 static char *password_open(struct target *t, const char *sealed)
 {
-    struct buf open = {0};
+    AUTO_SECRET open = {};
     if (!sealed)
         return NULL;
     /* After maild convert it is in clear text, until the setting is set again. */
     int rc = secret_open_words(t->attempt->ground->services->replication, "queue.routes", "", slice_str(sealed), &open);
     if (rc)
         log_event(LOG_ERROR, "a smarthost's password does not open", LOG_E("error", rc));
-    char *password = arena_str(&t->attempt->arena, buf_slice(&open));
-    buf_wipe(&open);
-    return password;
+    return arena_str(&t->attempt->arena, buf_slice(&open));
 }
 
 /* Copied, as the settings may change meanwhile. */

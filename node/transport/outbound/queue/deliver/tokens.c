@@ -85,8 +85,7 @@ static struct token *token_get(struct tokens *t, const char *user, const char *c
 {
     struct buf key = {0};
     buf_printf(&key, "%s %s", user, credentials);
-    LIST_EACH(it, tmp, &t->all) {
-        struct token *k = container_of(it, struct token, link);
+    LIST_EACH_OF(struct token, k, &t->all, link) {
         if (slice_eq(buf_slice(&k->key), buf_slice(&key))) {
             buf_wipe(&key);
             return k;
@@ -117,12 +116,10 @@ void token_ask(struct tokens *t, const char *user, const char *credentials, stru
 
 void token_refused(struct tokens *t, const char *token)
 {
-    LIST_EACH(it, tmp, &t->all) {
-        struct token *k = container_of(it, struct token, link);
+    LIST_EACH_OF(struct token, k, &t->all, link)
         if (slice_eq(buf_slice(&k->text), slice_make(token, strlen(token) + 1)) &&
             k->until_ms > k->asked_ms + REQUEST_INTERVAL_MS)
             k->until_ms = k->asked_ms + REQUEST_INTERVAL_MS;
-    }
 }
 
 void tokens_flush(struct tokens *t)

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "node/core/trace/trace.h"
 #include "protocol/smtp/dsn.h"
+#include "store/binary.h"
 
 #include <stdio.h>
 
@@ -114,8 +115,7 @@ static void replies_pack(struct attempt *a, Merlion__QueueLegOutcome *o)
         reply_text(out, text);
         Merlion__QueueReply *r = reply_find(o, kind, text);
         if (!r) {
-            r = o->replies[o->n_replies++] = arena_alloc(arena, sizeof *r);
-            merlion__queue_reply__init(r);
+            r = o->replies[o->n_replies++] = PROTO_NEW(arena, QueueReply, queue_reply);
             r->kind = kind;
             r->text = arena_str(arena, slice_str(text));
             r->recipients = arena_alloc(arena, a->mail.n * sizeof r->recipients[0]);
@@ -133,8 +133,7 @@ static Merlion__QueueAttempt *attempt_pack(struct attempt *a)
     while (shown + 1 < a->mail.n && a->mail.recipients[shown].outcome.kind != SMTP_DEFERRED)
         shown++;
     struct attempt_hop hop = attempt_hop(a, shown);
-    Merlion__QueueAttempt *how = arena_alloc(&a->arena, sizeof *how);
-    merlion__queue_attempt__init(how);
+    Merlion__QueueAttempt *how = PROTO_NEW(&a->arena, QueueAttempt, queue_attempt);
     how->at_ms = a->begun_ms;
     how->node = atomic_load(&a->ground->node);
     how->host = (char *)(uintptr_t)hop.host;
@@ -145,8 +144,7 @@ static Merlion__QueueAttempt *attempt_pack(struct attempt *a)
 
 static Merlion__QueueLegOutcome *leg_pack(struct attempt *a, int64_t next_ms, bool warned)
 {
-    Merlion__QueueLegOutcome *o = arena_alloc(&a->arena, sizeof *o);
-    merlion__queue_leg_outcome__init(o);
+    Merlion__QueueLegOutcome *o = PROTO_NEW(&a->arena, QueueLegOutcome, queue_leg_outcome);
     o->item = a->item;
     o->leg = a->leg;
     o->attempt = a->number;

@@ -5,9 +5,7 @@
 const char *domain_canonical(struct slice domain, char out[ADDRESS_TEXT_MAX])
 {
     address_ascii(domain, out);
-    for (char *p = out; *p; p++)
-        if (*p >= 'A' && *p <= 'Z')
-            *p = (char)(*p + 32);
+    slice_lower(out, slice_str(out));
     return out;
 }
 

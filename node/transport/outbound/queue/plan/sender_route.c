@@ -18,7 +18,7 @@ const struct route *route_of_sender(const struct routes *r, struct store_view *v
 int sender_route_domains_check(struct slice setting, bool (*is_local)(void *arg, struct slice domain), void *arg,
                                struct err_detail *e)
 {
-    struct routes *routes;
+    AUTO_ROUTES routes = nullptr;
     int rc = routes_new(setting, slice_str(""), slice_str(""), &routes, e);
     for (size_t at; rc == 0 && (at = slice_find(setting, '@')) < setting.n;) {
         size_t n = 0;
@@ -30,19 +30,16 @@ int sender_route_domains_check(struct slice setting, bool (*is_local)(void *arg,
             rc = err_set(e, ERR_INVALID, "queue.routes: %s is not a local domain: correct it, or add the domain first",
                          found->pattern);
     }
-    routes_free(&routes);
     return rc;
 }
 
 int sender_route_removal_check(struct slice setting, struct slice domain, struct err_detail *e)
 {
-    struct routes *routes;
+    AUTO_ROUTES routes = nullptr;
     if (routes_new(setting, slice_str(""), slice_str(""), &routes, e) != 0)
         return 0; /* no route of an invalid setting is used */
     const struct route *found = route_find_sender(routes, domain);
-    int rc = found ? err_set(e, ERR_CONFLICT, "the setting queue.routes has the route %s: remove or rename it first",
-                             found->pattern)
-                   : 0;
-    routes_free(&routes);
-    return rc;
+    return found ? err_set(e, ERR_CONFLICT, "the setting queue.routes has the route %s: remove or rename it first",
+                           found->pattern)
+                 : 0;
 }

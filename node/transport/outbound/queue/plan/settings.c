@@ -92,10 +92,8 @@ static int warmup_take(struct slice v, struct queue_settings *s, struct err_deta
 /* The three tables are one value; here each is looked at alone. */
 static int table_check(struct slice routes, struct slice hosts, struct err_detail *e)
 {
-    struct routes *r;
-    int rc = routes_new(routes, (struct slice){0}, hosts, &r, e);
-    routes_free(&r);
-    return rc;
+    AUTO_ROUTES r = nullptr;
+    return routes_new(routes, (struct slice){0}, hosts, &r, e);
 }
 
 static int routes_take(struct slice v, struct queue_settings *s, struct err_detail *e)
@@ -170,7 +168,7 @@ bool queue_settings_load(struct queue_settings *s, struct store_view *v)
         if (settings[i].take(values[i], s, &e))
             refused(&e);
     struct routes *fresh;
-    struct buf pools = {0};
+    AUTO_BUF pools = {};
     pools_merge(setting_value(v, SETTING_QUEUE_POOLS), pools_old_sources(v), true, &pools);
     if (routes_new(values[ROUTES_AT], buf_slice(&pools), values[HOSTS_AT], &fresh, &e)) {
         refused(&e);
@@ -178,6 +176,5 @@ bool queue_settings_load(struct queue_settings *s, struct store_view *v)
         routes_free(&s->routes);
         s->routes = fresh;
     }
-    buf_close(&pools);
     return true;
 }

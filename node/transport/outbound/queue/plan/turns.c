@@ -2,7 +2,6 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "base/task.h"
 
 struct next_hop {
     struct list bucket;
@@ -24,11 +23,9 @@ void turns_init(struct turns *t, const struct queue_plan *p)
 static struct next_hop *hop_get(struct turns *t, struct slice name, bool smarthost)
 {
     struct list *bucket = &t->hops[checksum64(name) % TURNS_TABLE];
-    LIST_EACH(it, tmp, bucket) {
-        struct next_hop *h = container_of(it, struct next_hop, bucket);
+    LIST_EACH_OF(struct next_hop, h, bucket, bucket)
         if (h->smarthost == smarthost && slice_eq(slice_str(h->name), name))
             return h;
-    }
     struct next_hop *h = mem_zalloc(sizeof *h + name.n + 1);
     memcpy(h->name, name.p, name.n);
     h->smarthost = smarthost;
@@ -53,11 +50,9 @@ void turn_join(struct turns *t, struct turn *e, struct slice destination, unsign
 /* The first one there whose sender has not his share. */
 static struct turn *waiting_first(const struct turns *t, const struct next_hop *h)
 {
-    LIST_EACH(it, tmp, &h->waiting) {
-        struct turn *e = container_of(it, struct turn, place);
+    LIST_EACH_OF(struct turn, e, &h->waiting, place)
         if (queue_sender_share(t->senders[e->sender], t->running, t->plan->deliveries_max) > 0)
             return e;
-    }
     return NULL;
 }
 
@@ -65,8 +60,7 @@ struct turn *turns_next(struct turns *t)
 {
     if (t->running >= t->plan->deliveries_max)
         return NULL;
-    LIST_EACH(it, tmp, &t->order) {
-        struct next_hop *h = container_of(it, struct next_hop, order);
+    LIST_EACH_OF(struct next_hop, h, &t->order, order) {
         if (!list_empty(&h->waiting) &&
             (h->running >= h->window || h->running >= queue_plan_share(t->plan, h->smarthost)))
             continue;
