@@ -354,7 +354,7 @@ static void boundary_make(struct writer *w)
     for (unsigned try = 0;; try++) {
         int n = snprintf(w->boundary, sizeof(w->boundary), "=_%u_", try);
         for (const char *p = w->dsn->message_id; *p; p++)
-            if ((ascii_is_alnum(*p) || *p == '.') && n < 69)
+            if ((ascii_is_alnum(*p) || *p == '.') && n < 69) /* RFC 2046 5.1.1: at most 70 */
                 w->boundary[n++] = *p;
         w->boundary[n] = '\0';
         if (w->dsn->original.n == 0 || !memmem(w->dsn->original.p, w->dsn->original.n, w->boundary, (size_t)n))
