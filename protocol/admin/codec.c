@@ -73,7 +73,7 @@ const struct admin_arg *admin_verb_arg(const struct admin_verb *verb, const char
 
 static bool choice_valid(const char *choices, const char *value)
 {
-    size_t n = strlen(value);
+    size_t n = strchr(value, ' ') ? 0 : strlen(value);
 
     for (const char *at = choices; n > 0 && (at = strstr(at, value)) != NULL; at += n)
         if ((at == choices || at[-1] == ' ') && (at[n] == ' ' || at[n] == '\0'))
