@@ -38,7 +38,8 @@ struct blocklist_watch {
     bool is_behind_nat;
 };
 
-struct blocklist_watch *blocklist_watch_new(struct loop *loop, const char *resolvers, const char *name, const char *hostname)
+struct blocklist_watch *blocklist_watch_new(struct loop *loop, const char *resolvers, const char *name,
+                                            const char *hostname)
 {
     struct blocklist_watch *w = mem_alloc(sizeof *w);
     *w = (struct blocklist_watch){.loop = loop, .resolvers = resolvers, .name = name, .hostname = hostname};

@@ -8,7 +8,8 @@
 
 struct blocklist_watch;
 /* The strings stay the caller's. resolvers: as in io/dns.h. name: the node's. */
-struct blocklist_watch *blocklist_watch_new(struct loop *loop, const char *resolvers, const char *name, const char *hostname);
+struct blocklist_watch *blocklist_watch_new(struct loop *loop, const char *resolvers, const char *name,
+                                            const char *hostname);
 extern const struct background_calls blocklist_watch_job; /* frees its state */
 
 #endif

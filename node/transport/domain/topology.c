@@ -67,7 +67,8 @@ void domain_topology_answer(bool proxied, struct asked *a)
     buf_close(&answer);
 }
 
-void domain_sources_each(struct store_view *v, struct slice node, void (*each)(void *arg, const char *address), void *arg)
+void domain_sources_each(struct store_view *v, struct slice node, void (*each)(void *arg, const char *address),
+                         void *arg)
 {
     const struct route_pool_line *line;
     struct routes *routes = pools_load(v);

@@ -21,7 +21,8 @@ void domain_topology_add(struct domain_records *r, struct store_view *v, const s
 
 /* This node's default source addresses, its addresses in pools, and the routes' for direct deliveries. node: its name. Some may
  * repeat. Any thread. */
-void domain_sources_each(struct store_view *v, struct slice node, void (*each)(void *arg, const char *address), void *arg);
+void domain_sources_each(struct store_view *v, struct slice node, void (*each)(void *arg, const char *address),
+                         void *arg);
 
 /* Is it a private address, which remote servers see only after NAT? */
 bool domain_source_is_private(const char *address);

@@ -13,7 +13,7 @@ from support.postfix import Postfix
 from support.sink import certificate
 from support.submit import Submit
 
-HOPS = re.compile(rb"(?:(?:Return-Path|Received|Delivered-To|X-Original-To):[^\r\n]*\r\n(?:[ \t][^\r\n]*\r\n)*)*", re.I)
+HOPS = re.compile(rb"(?:(?:Return-Path|Received|Delivered-To|X-Original-To|X-Merlion-Feedback-ID):[^\r\n]*\r\n(?:[ \t][^\r\n]*\r\n)*)*", re.I)
 
 
 def bodies(sender, to, number, big):
