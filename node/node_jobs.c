@@ -208,7 +208,7 @@ void node_jobs_start(struct node *n)
 
         /* Accounts */
         {"logins", ALWAYS, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = logins_run},
-        {"access-record", SECOND, ON_MAIN_LOOP, .calls.run = access_record_run},
+        {"access-record", SECOND, ON_MAIN_LOOP, NEEDS_MEMBER, .calls.run = access_record_run},
         {"activity", SECOND, ON_SHARED_THREAD, NEEDS_WRITABLE | NEEDS_CLOCK | NEEDS_LEVEL | NEEDS_SPACE | NEEDS_MAINTENANCE,
          activity_writer_job, .state = activity_writer_new(s, c->hostname, n->metrics)},
         {"directory-sync", SECOND, ON_SHARED_THREAD, NEEDS_LEADER, directory_sync_job, .state = n->directory_sync},
