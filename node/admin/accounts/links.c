@@ -52,7 +52,6 @@ static void console_answer_complete(struct admin_call *c)
     admin_ok(c, c->answer);
 }
 
-/* account: NULL for the console link. */
 /* Whether an invitation asks for another name or quota than the user has. */
 static bool differs(struct admin_call *c, struct store_view *v, const struct store_account *a)
 {

@@ -143,7 +143,7 @@ static int request_parse(const struct admin_call *c, struct store_view *v, struc
 
 static void forward_now(struct admin_call *c);
 
-/* --add and --remove. A forward that exists keeps its --keep. Closes the view. */
+/* --add and --remove. A forward that exists keeps its --keep. */
 static void targets_edit(struct admin_call *c, struct store_view *v, const struct named_owner *owner)
 {
     struct store_sieve s = {0};
