@@ -176,6 +176,7 @@ static int segment_open(struct sieve_body *b)
     if (b->current.decoding == DECODE_CHARSET) {
         r.subtype = SLICE_LITERAL("plain");
         r.param_n = 0;
+        r.params.n = 0;
     } else if (is_xhtml(&r)) {
         r.subtype = SLICE_LITERAL("html");
     }
