@@ -108,7 +108,7 @@ def unusable(w):
     w.expect({"boss@renamed.example": FIRM})
     wait_for(lambda: ABSENT in problems(w.node).get("pool-unusable", ""), 30, lambda: f"not reported: {problems(w.node)}")
     check("pool-on-one-node" not in problems(w.node), problems(w.node))
-    check("other.example" in w.ctl("settings", "add", "queue.pools", ABSENT, "pool=firm", "--preview").stdout, "no warning of an empty pool")
+    check("other.example" in w.ctl("settings", "add", "queue.pools", ABSENT, "pool=firm", "--preview").stdout, "no warning")
     check("wildcard" in w.ctl("settings", "add", "queue.pools", "0.0.0.0", "pool=absent", ok=False).stderr, "a wildcard is accepted")
     w.ctl("settings", "remove", "queue.pools", ABSENT, "--yes")
     wait_for(lambda: "absent" in problems(w.node).get("pool-undefined", ""), 60, lambda: f"not reported: {problems(w.node)}")
