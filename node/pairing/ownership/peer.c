@@ -140,7 +140,6 @@ void ownership_methods_add(struct services *s)
     pair_method_add(s, METHOD_CHANGE, change_serve, NULL);
 }
 
-/* Closes the request. */
 static int call_run(struct frame *job, struct pair_call *call, const struct buf *request, struct err_detail *e)
 {
     call->request = buf_slice(request);
