@@ -89,7 +89,9 @@ def page(t, cluster):
     check(not browser.controls("button"), "the page offers actions without a login")
     sizes(browser, node)
     dead.kill()
-    problem = wait_for(lambda: status(node)["problems"], 30, "the page does not say that a node is dead")[0]
+    # While its connections close one by one, the node can count as connected but silent.
+    problem = wait_for(lambda: [p for p in status(node)["problems"] if p["code"] != "no-answer"], 30,
+                       "the page does not say that a node is dead")[0]
     check(problem["node"] == dead.name and problem["code"] == "unreachable" and problem["command"] == "systemctl start maild", f"the page says {problem}")
     browser.see(f"{dead.name} is unreachable")
     browser.see("systemctl start maild")
