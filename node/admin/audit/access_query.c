@@ -12,11 +12,11 @@
 #include "node/core/trace/search.h"
 #include "node/identity/access/access.h"
 #include "node/identity/auth/networks.h"
+#include "protocol/admin/duration.h"
 
 #include <stdlib.h>
 
 constexpr int64_t WAIT_MS = 20'000;
-constexpr int64_t DAY_MS = 86'400'000;
 constexpr int64_t PAUSE_MS = 1'800'000;
 constexpr int64_t CLOCK_SLACK_MS = 5000;
 constexpr size_t FOUND_BYTES_MAX = 32 << 20;
@@ -71,7 +71,7 @@ static void gap_add(struct access_query *q, const struct gap_kind *kind, json_t 
 static void coverage_check(struct access_query *q, struct store_view *v, int64_t created_ms, int64_t now_ms)
 {
     const int64_t days = (int64_t)setting_number(v, SETTING_ACCESS_DAYS, FILES_DAYS_MAX);
-    int64_t wanted_ms = q->since_ms || days == 0 ? q->since_ms : now_ms - (days - 1) * DAY_MS;
+    int64_t wanted_ms = q->since_ms || days == 0 ? q->since_ms : now_ms - (days - 1) * DURATION_DAY_MS;
     if (wanted_ms < created_ms)
         wanted_ms = created_ms;
     if (days == 0 || q->recorded_ms == INT64_MAX)
@@ -139,7 +139,7 @@ static int64_t answer_take(struct access_query *q, struct store_view *v, const s
 static bool stream_ask(struct admin_call *c, struct access_query *q, struct question *question,
                        enum trace_stream stream)
 {
-    struct search_query s = {.since_ms = q->since_ms - DAY_MS,
+    struct search_query s = {.since_ms = q->since_ms - DURATION_DAY_MS,
                              .until_ms = INT64_MAX,
                              .term_n = 1,
                              .streams = 1U << stream | 1U << TRACE_GAPS | 1U << TRACE_LEFT};

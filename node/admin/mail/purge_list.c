@@ -5,11 +5,11 @@
 #include "base/json.h"
 #include "node/admin/common/commands.h"
 #include "node/identity/access/access.h"
+#include "protocol/admin/duration.h"
 #include "store/attributes.h"
 #include "store/removed_users.h"
 
 #define PURGE_ATTRIBUTE "purge/" /* followed by the complement of the id, so that the newest comes first */
-constexpr int64_t DAY_MS = 24LL * 3600 * 1000;
 constexpr unsigned CRITERIA_MAX = 4000;
 constexpr unsigned PAGE_ROWS = 50;
 constexpr unsigned RECORDS_MAX = 10000;
@@ -67,7 +67,7 @@ static bool has_expired(const struct walk *w, const json_t *record)
     int64_t days = store_keep_days(w->view);
     if (store_account_get(w->view, json_get_u64(record, "account"), &a) == 0 && a.keep_days > days)
         days = a.keep_days;
-    return !a.held && json_get_int(record, "time_ms") + (days ? days : 1) * DAY_MS < admin_now_ms(w->call);
+    return !a.held && json_get_int(record, "time_ms") + (days ? days : 1) * DURATION_DAY_MS < admin_now_ms(w->call);
 }
 
 static bool expired_remove(void *arg, struct slice name, struct slice stored)

@@ -398,8 +398,7 @@ static uint64_t source_rank(const struct attempt *a, const char *address)
     struct caps caps;
     int64_t wait_ms;
     caps_find(&caps, a->ground, &(struct route){0}, address, NULL);
-    const uint64_t both[] = {a->item, checksum64(slice_str(address))};
-    return caps_left(&caps, a->ground, &wait_ms) ? checksum64(slice_make(both, sizeof both)) | 1 : 0;
+    return caps_left(&caps, a->ground, &wait_ms) ? checksum64_pair(a->item, checksum64(slice_str(address))) | 1 : 0;
 }
 
 void attempt_pool_set(struct attempt *a, struct store_view *v, struct slice pool)
